@@ -122,7 +122,7 @@
             <version>3.11.2</version>
             <configuration>
               <sourceFileIncludes>
-                <include>io/aitta/client/**/*.java</include>
+                <include>io/aitta/client/*.java</include>
                 <include>io/aitta/proto/v1/*.java</include>
               </sourceFileIncludes>
               <doclint>none</doclint>

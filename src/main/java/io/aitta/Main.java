@@ -68,7 +68,7 @@ public final class Main {
                 | UncheckedIOException refused) {
             return fail(REFUSED, refused);
         } catch (RuntimeException | Error unforeseen) {
-            // Without this, only this thread would end, and the process would continue without doing anything.
+            // If this were not caught, only this thread would end, and the process would stay without doing anything.
             log.error("The node has failed with an unexpected error", unforeseen);
             System.err.println("aitta: the node cannot run: " + unforeseen);
             return REFUSED;
@@ -90,7 +90,8 @@ public final class Main {
     }
 
     /**
-     * Runs the node. If the other nodes have removed it, because it was paused or cut off, it is started again.
+     * Runs the node. It is started again if the other nodes have removed it, because it was paused or cut off, or if a part of it
+     * has failed.
      *
      * @param ended the shutdown hook waits for this, so that the process does not end too early
      */
@@ -114,7 +115,7 @@ public final class Main {
                     if (end instanceof Node.End.Stopped) {
                         return DONE;
                     }
-                    log.warn("The other nodes have declared this node down; it is joining the cluster again");
+                    log.warn("This node starts again, because {}", ((Node.End.Restart) end).why());
                 }
             }
         } finally {
@@ -142,7 +143,7 @@ public final class Main {
         try {
             Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException alreadyStopping) {
-            log.debug("The process is stopping; its hook stays");
+            log.debug("The process is already stopping, so its shutdown hook cannot be removed");
         }
     }
 }

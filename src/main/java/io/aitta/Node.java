@@ -1,7 +1,6 @@
 package io.aitta;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.admin.Administration;
 import io.aitta.admin.TopologyMessages;
@@ -14,12 +13,13 @@ import io.aitta.config.Settings;
 import io.aitta.config.SettingsReport;
 import io.aitta.core.HostPort;
 import io.aitta.core.NodeId;
-import io.aitta.core.replication.Term;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.gateway.Admission;
-import io.aitta.gateway.GrpcServer;
-import io.aitta.gateway.KeyBrowser;
+import io.aitta.gateway.Routing;
+import io.aitta.gateway.grpc.GrpcServer;
+import io.aitta.gateway.scan.KeyBrowser;
+import io.aitta.http.ApiRoute;
 import io.aitta.http.DashboardRoutes;
 import io.aitta.http.HealthChecks;
 import io.aitta.http.HttpGuard;
@@ -35,13 +35,13 @@ import io.aitta.metrics.Tracing;
 import io.aitta.orchestrator.ClusterFile;
 import io.aitta.orchestrator.ClusterNodeStates;
 import io.aitta.orchestrator.Joiner;
-import io.aitta.orchestrator.MajorityDowning;
 import io.aitta.orchestrator.Orchestrator;
 import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.Checkpointer;
 import io.aitta.partition.CopyLimits;
+import io.aitta.partition.EssentialActors;
 import io.aitta.partition.ExpirySweeper;
 import io.aitta.partition.HandOver;
 import io.aitta.partition.LocalReplica;
@@ -57,8 +57,10 @@ import io.aitta.partition.SweeperSettings;
 import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.partition.peer.PeerConnections;
+import io.aitta.partition.route.LocalScans;
 import io.aitta.partition.route.PartitionRouter;
 import io.aitta.partition.route.ScanServer;
 import io.aitta.partition.route.ScanSettings;
@@ -69,26 +71,20 @@ import io.aitta.security.Security;
 import io.aitta.store.DiskWatch;
 import io.aitta.store.RocksStore;
 import java.io.IOException;
-import java.net.BindException;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
-import java.nio.channels.UnresolvedAddressException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import org.apache.pekko.actor.BootstrapSetup;
+import java.util.function.Function;
+import org.apache.pekko.Done;
 import org.apache.pekko.actor.CoordinatedShutdown;
-import org.apache.pekko.actor.setup.ActorSystemSetup;
-import org.apache.pekko.actor.setup.Setup;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
@@ -97,7 +93,6 @@ import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
-import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -111,17 +106,17 @@ final class Node implements AutoCloseable {
         /** {@link Node#stop()} was called. */
         record Stopped() implements End {}
 
-        /** The other nodes have removed this one from the cluster. It may join again. */
-        record Removed() implements End {}
+        /** The node must start again, and can then go on. */
+        record Restart(String why) implements End {}
 
         /** The cluster does not accept this node. */
         record Rejected(String message) implements End {}
     }
 
     private static final Logger log = LoggerFactory.getLogger(Node.class);
-    private static final String SYSTEM = "aitta";
-    private static final Duration START_LIMIT = Duration.ofSeconds(30);
-    private static final Duration REQUESTS_UNDER_WAY = Duration.ofSeconds(5);
+    private static final End REMOVED = new End.Restart("the other nodes have removed it from the cluster");
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
 
     private final Settings settings;
     private final NodeId self;
@@ -135,10 +130,10 @@ final class Node implements AutoCloseable {
     private volatile boolean stopping;
     private volatile String whyNotJoined = "it is starting";
     /**
-     * The result of {@link #awaitEnd}. If the actor system ends without {@link #leave}, the other nodes have removed
-     * this one.
+     * The result of {@link #awaitEnd}, unless an actor that the node needs has failed. If the actor system ends without {@link
+     * #leave}, the other nodes have removed this one.
      */
-    private volatile End ending = new End.Removed();
+    private volatile End ending = REMOVED;
 
     private final LocalReplicas replicas = new LocalReplicas();
     private final NodeDirectory nodes = new NodeDirectory();
@@ -176,33 +171,41 @@ final class Node implements AutoCloseable {
         var sweeperSettings = SweeperSettings.read(settings);
         var copies = CopyLimits.read(settings);
         var healthSettings = HealthSettings.read(settings);
-        var config = ConfigFactory.parseMap(Map.of(
-                        "aitta.journal.dir",
-                        settings.section("aitta.journal").string("dir").isEmpty()
-                                ? directory.path().resolve("journal").toString()
-                                : settings.section("aitta.journal").string("dir")))
-                .withFallback(settings.config());
+        String ownJournalDir = settings.section("aitta.journal").string("dir");
+        var journalDir = ownJournalDir.isEmpty() ? directory.path().resolve("journal") : Path.of(ownJournalDir);
+        var config =
+                settings.config().withValue("aitta.journal.dir", ConfigValueFactory.fromAnyRef(journalDir.toString()));
         var metricsSettings = MetricsSettings.read(settings);
         metrics = opened(new Metrics(metricsSettings, Tracing.of(settings, self.value()), self.value()));
-        var journalDir = Path.of(config.getString("aitta.journal.dir"));
         var storeDir = directory.path().resolve("store");
         requireBinlogs(journalDir, storeDir);
         var journal = opened(Journal.open(config, metrics.journal()));
         var store = opened(
                 RocksStore.open(storeDir, replicaSettings.blockCacheBytes(), replicaSettings.writeBufferBytes()));
-        var memory = new ClusterFile(directory.path());
-        requireKnownHost();
+        var clusterFile = new ClusterFile(directory.path());
+        NodeSystem.requireKnownHost(settings.node().host());
         var peers = peerConnections(config, security);
-        startSystem(journal.overrides().withFallback(config), security, peers.port());
+        system = NodeSystem.start(
+                journal.overrides().withFallback(config),
+                settings.node(),
+                self,
+                peers.port(),
+                security.nodeTls(),
+                () -> view == null ? Topology.EMPTY : view.current());
+        system.getWhenTerminated().thenRun(() -> end.complete(howEnded()));
 
-        view = TopologyView.start(system, memory);
+        view = TopologyView.start(system, clusterFile);
         var states = ClusterNodeStates.start(system);
         placements = new TopologyPlacements(
-                view::current, view::onDisk, directory.identity().incarnation(), memory.known());
+                view::current, view::onDisk, directory.identity().incarnation(), clusterFile.known());
         var entities = new ReplicaEntities(system, nodes);
-        var router = new PartitionRouter(self, replicas, nodes, placements, entities);
+        var calls = new NodeCalls(self, nodes, system);
+        replicas.onLost(calls::lost);
+        var scans = LocalScans.create(self, replicas, ScanSettings.read(settings), system);
+        var router = new PartitionRouter(self, replicas, nodes, placements, entities, scans, calls);
         var messages = opened(new TopologyMessages(view, states));
-        router.answeredBy(system.systemActorOf(
+        router.answeredBy(EssentialActors.start(
+                system,
                 router.behavior(),
                 "partition-router",
                 Props.empty().withDispatcherFromConfig(ReplicaWiring.DISPATCHER)));
@@ -214,20 +217,19 @@ final class Node implements AutoCloseable {
                 replicaSettings.limits(),
                 copies,
                 store,
-                journal.reader(system),
-                journal.purge(),
+                journal.binlogs(),
                 replicas,
                 nodes,
+                calls,
                 placements,
                 entities,
-                resident(PeerMail.create(self, replicas, nodes, peers), PeerMail.NAME),
-                (partition, term) ->
-                        orchestrator.thenAccept(client -> client.reportPrimary(partition, new Term(term), self)),
+                spawn(PeerMail.create(self, replicas, nodes, peers), PeerMail.NAME),
+                (partition, term) -> orchestrator.thenAccept(client -> client.reportPrimary(partition, term, self)),
                 bound -> ThreadLocalRandom.current().nextLong(bound),
                 metrics.replicas());
-        resident(NodeWatch.create(replicas, nodes), NodeWatch.NAME);
+        spawn(NodeWatch.create(replicas, nodes), NodeWatch.NAME);
         var recovery = new SpaceRecovery(store, journal);
-        var disk = opened(DiskWatch.start(
+        var disk = opened(new DiskWatch(
                 store,
                 // A journal in PostgreSQL has no directory here.
                 Files.isDirectory(journalDir) ? List.of(directory.path(), journalDir) : List.of(directory.path()),
@@ -235,13 +237,13 @@ final class Node implements AutoCloseable {
                 healthSettings.reserveBytes(),
                 room -> {
                     wiring.mail().tell(new PeerMail.OwnDisks(room));
-                    recovery.look(room);
+                    recovery.onRoomChecked(room);
                 }));
-        resident(SnapshotServer.create(replicas, copies), SnapshotServer.NAME);
-        resident(router.scans().behavior(ScanSettings.read(settings)), ScanServer.NAME);
+        spawn(SnapshotServer.create(replicas, copies), SnapshotServer.NAME);
+        spawn(ScanServer.create(scans), ScanServer.NAME);
         var admission = new Admission(settings.limits());
         var holdings = new NodeHoldings(store, directory.path(), admission);
-        var agent = resident(
+        spawn(
                 NodeAgent.create(new NodeAgent.Parts(
                         self,
                         replicas,
@@ -253,20 +255,21 @@ final class Node implements AutoCloseable {
                         metrics,
                         holdings)),
                 NodeAgent.NAME);
-        agents = new ClusterNodeAgents(self, nodes, agent, system);
-        resident(Checkpointer.create(store, replicas, replicaSettings.checkpointInterval()), "checkpointer");
-        resident(ExpirySweeper.create(replicas, router, sweeperSettings, replicas.clock()::millis), "expiry-sweeper");
-        var host = resident(ReplicaHost.create(wiring, entities), "replica-host");
-        var changes = resident(ChangeServer.create(self, replicas, nodes, placements), ChangeServer.NAME);
+        agents = new ClusterNodeAgents(self, calls);
+        Checkpointer.start(system, store, replicas, replicaSettings.checkpointInterval());
+        spawn(ExpirySweeper.create(replicas, router, sweeperSettings, replicas.clock()::millis), "expiry-sweeper");
+        var host = spawn(ReplicaHost.create(wiring, entities), "replica-host");
+        var changes = spawn(ChangeServer.create(self, replicas, calls, placements), ChangeServer.NAME);
         opened(view.subscribe(topology -> changes.tell(ChangeServer.Review.INSTANCE)));
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));
 
         var slowThreshold = Duration.ofNanos(metrics.slowLog().thresholdNanos());
+        var routing = new Routing(messages);
         var answerers = new ArrayList<>(
                 new Administration(view, messages, states, agents, slowThreshold, router, settings.limits())
                         .answerers(orchestrator));
         answerers.addAll(List.of(
-                new KeyBrowser(router, messages, settings.limits()),
+                new KeyBrowser(router, routing, settings.limits()),
                 new SettingsReport(settings.config()),
                 new LogLevels()));
         var grpc = await(GrpcServer.open(
@@ -275,19 +278,18 @@ final class Node implements AutoCloseable {
                 settings.grpc(),
                 admission,
                 security.protection(),
-                new GrpcServer.Behind(
-                        router, new ChangeRouter(changes), messages, answerers, health::isReady, metrics)));
+                new GrpcServer.Services(
+                        router, new ChangeRouter(changes), routing, answerers, health::isReady, metrics)));
         Optional<RedisServer> redis = settings.redis().enabled()
                 ? Optional.of(await(RedisServer.open(
                         system,
                         settings.node().host(),
                         settings.redis(),
-                        settings.limits(),
                         security.protection(),
-                        new RedisServer.Behind(
+                        new RedisServer.NodeServices(
                                 self,
                                 router,
-                                messages,
+                                routing,
                                 admission,
                                 metrics,
                                 settings.grpc().defaultDeadline(),
@@ -299,12 +301,11 @@ final class Node implements AutoCloseable {
                 settings.node().host(),
                 settings.http(),
                 security.protection().tls(),
-                new HttpServer.Behind(
+                new HttpServer.Services(
                         health,
                         httpGuard(security),
                         security.protection().audit(),
-                        HttpApi.routes(grpc::call),
-                        HttpApi::explain,
+                        ApiRoute.all(grpc::call),
                         settings.grpc().defaultDeadline(),
                         List.of(metrics.route(), DashboardRoutes.create()))));
         var cluster = Cluster.get(system);
@@ -312,22 +313,22 @@ final class Node implements AutoCloseable {
         health.startedUnless(node::whyNotStarted);
         health.readyUnless(node::whyNotReady);
         health.aliveUnless(node::whyNotAlive);
-        joinCluster(memory);
+        joinCluster(clusterFile);
         orchestrator.complete(Orchestrator.start(
                 system,
                 orchestratorSettings,
                 new Orchestrator.Node(
                         info(grpc.address().getPort(), http.address().getPort()).withRedisPort(redisPort),
-                        memory,
+                        clusterFile,
                         view,
                         states,
                         router,
-                        agents),
-                known -> {
-                    placements.welcomed(known);
-                    host.tell(ReplicaHost.Review.INSTANCE);
-                },
-                (reason, message) -> leave(new End.Rejected(message))));
+                        agents,
+                        known -> {
+                            placements.clusterChanged(known);
+                            host.tell(ReplicaHost.Review.INSTANCE);
+                        },
+                        (reason, message) -> leave(new End.Rejected(message)))));
         measure(
                 metricsSettings,
                 admission,
@@ -370,7 +371,7 @@ final class Node implements AutoCloseable {
         redis.ifPresent(meters::ofRedis);
         meters.ofReplicas(replicas);
         meters.ofTopology(view);
-        opened(view.subscribe(meters::look));
+        opened(view.subscribe(meters::countEndedMoves));
         var sampled = new SampledMeters(metrics.registry(), to.partitions(), sources);
         system.scheduler()
                 .scheduleWithFixedDelay(
@@ -397,28 +398,17 @@ final class Node implements AutoCloseable {
      * Starts an actor under the user guardian, for actors that other nodes address by name or that live as long as the
      * node.
      */
-    private <T> ActorRef<T> resident(Behavior<T> behavior, String name) {
+    private <T> ActorRef<T> spawn(Behavior<T> behavior, String name) {
         String dispatcher =
                 switch (name) {
                     case PeerMail.NAME, NodeWatch.NAME -> ReplicaWiring.DISPATCHER;
                     case Joiner.NAME -> "pekko.actor.default-dispatcher";
                     default -> ReplicaWiring.BULK_DISPATCHER;
                 };
-        return Adapter.spawn(
-                system.classicSystem(), behavior, name, Props.empty().withDispatcherFromConfig(dispatcher));
-    }
-
-    private void requireKnownHost() {
-        String host = settings.node().host();
-        try {
-            InetAddress.getByName(host);
-        } catch (UnknownHostException unknown) {
-            // The name may become known later, for example when DNS has just been changed, so a retry may help.
-            throw new NotAvailableException(
-                    "this machine cannot find the address of " + host
-                            + "; correct --host, or the name service (DNS, /etc/hosts)",
-                    unknown);
-        }
+        return EssentialActors.watched(
+                system,
+                Adapter.spawn(
+                        system.classicSystem(), behavior, name, Props.empty().withDispatcherFromConfig(dispatcher)));
     }
 
     /** Opens the port for replicas on other nodes. The addresses for it come from the settings of Pekko's remoting. */
@@ -439,37 +429,6 @@ final class Node implements AutoCloseable {
         }
     }
 
-    private void startSystem(Config config, Security security, int replicationPort) {
-        var node = settings.node();
-        var own = ConfigFactory.empty()
-                .withValue("pekko.remote.artery.canonical.hostname", ConfigValueFactory.fromAnyRef(node.host()))
-                .withValue("pekko.remote.artery.canonical.port", ConfigValueFactory.fromAnyRef(node.clusterPort()))
-                .withValue(
-                        "pekko.cluster.roles",
-                        ConfigValueFactory.fromIterable(NodeDirectory.rolesOf(self, replicationPort)));
-        var setups = new ArrayList<Setup>();
-        setups.add(new MajorityDowning.TopologySource(() -> view == null ? Topology.EMPTY : view.current()));
-        if (security.nodeTls().isPresent()) {
-            own = own.withValue("pekko.remote.artery.transport", ConfigValueFactory.fromAnyRef("tls-tcp"));
-            setups.add(
-                    SSLEngineProviderSetup.create(system -> security.nodeTls().orElseThrow()));
-        }
-        setups.add(BootstrapSetup.create(own.withFallback(config)));
-        try {
-            var classic = org.apache.pekko.actor.ActorSystem.create(
-                    SYSTEM, ActorSystemSetup.create(setups.toArray(Setup[]::new)));
-            system = Adapter.toTyped(classic);
-        } catch (RuntimeException failure) {
-            for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-                if (cause instanceof BindException || cause instanceof UnresolvedAddressException) {
-                    throw BindFailures.explained(node.host(), node.clusterPort(), "--cluster-port", cause);
-                }
-            }
-            throw failure;
-        }
-        system.getWhenTerminated().thenRun(() -> end.complete(ending));
-    }
-
     private NodeHealth.State state(Cluster cluster, Journal journal, DiskWatch disk) {
         return new NodeHealth.State(
                 stopping,
@@ -486,7 +445,7 @@ final class Node implements AutoCloseable {
                 disk.needsReopening());
     }
 
-    private void joinCluster(ClusterFile memory) {
+    private void joinCluster(ClusterFile clusterFile) {
         var listener = new Joiner.Listener() {
             @Override
             public void waits(String why) {
@@ -494,8 +453,8 @@ final class Node implements AutoCloseable {
             }
 
             @Override
-            public void mustStartAnew() {
-                leave(new End.Removed());
+            public void mustRestart() {
+                leave(REMOVED);
             }
 
             @Override
@@ -503,7 +462,7 @@ final class Node implements AutoCloseable {
                 leave(new End.Rejected(message));
             }
         };
-        resident(Joiner.create(self, settings.node().seeds(), memory.known(), view, listener), Joiner.NAME);
+        spawn(Joiner.create(self, settings.node().seeds(), clusterFile.known(), view, listener), Joiner.NAME);
     }
 
     private NodeInfo info(int grpcPort, int httpPort) {
@@ -520,30 +479,29 @@ final class Node implements AutoCloseable {
                 node.weight());
     }
 
-    // ---- the end ------------------------------------------------------------------------------------------------
+    // ---- shutdown -----------------------------------------------------------------------------------------------
 
     /**
      * Registers the steps of a shutdown: hand over the primaries, close the ports, leave the cluster. In this order no
      * request needs to fail.
      */
     private void onShutdown(GrpcServer grpc, HttpServer http, Optional<RedisServer> redis) {
-        var shutdown = CoordinatedShutdown.get(system);
-        shutdown.addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "hand over primaries", () -> {
-            stopping = true;
-            return HandOver.allOf(self, replicas, system);
-        });
-        shutdown.addTask(
-                CoordinatedShutdown.PhaseServiceUnbind(),
-                "close the gRPC server",
-                () -> grpc.close(REQUESTS_UNDER_WAY));
-        redis.ifPresent(server -> shutdown.addTask(
-                CoordinatedShutdown.PhaseServiceUnbind(),
-                "close the Redis server",
-                () -> server.close(REQUESTS_UNDER_WAY)));
-        shutdown.addTask(
-                CoordinatedShutdown.PhaseServiceUnbind(),
-                "close the HTTP server",
-                () -> http.close(REQUESTS_UNDER_WAY));
+        CoordinatedShutdown.get(system)
+                .addTask(CoordinatedShutdown.PhaseBeforeServiceUnbind(), "hand over primaries", () -> {
+                    stopping = true;
+                    return HandOver.allOf(self, replicas, system);
+                });
+        closeOnShutdown("gRPC", grpc::close);
+        redis.ifPresent(server -> closeOnShutdown("Redis", server::close));
+        closeOnShutdown("HTTP", http::close);
+    }
+
+    private void closeOnShutdown(String server, Function<Duration, CompletionStage<Done>> close) {
+        CoordinatedShutdown.get(system)
+                .addTask(
+                        CoordinatedShutdown.PhaseServiceUnbind(),
+                        "close the " + server + " server",
+                        () -> close.apply(CLOSE_TIMEOUT));
     }
 
     /** Begins to stop the node. {@link #awaitEnd} returns when it has stopped. */
@@ -555,6 +513,13 @@ final class Node implements AutoCloseable {
         stopping = true;
         ending = how;
         CoordinatedShutdown.get(system).runAll(CoordinatedShutdown.unknownReason());
+    }
+
+    private End howEnded() {
+        var reason = CoordinatedShutdown.get(system).getShutdownReason();
+        return ending == REMOVED && reason.orElse(null) instanceof EssentialActors.Failed failed
+                ? new End.Restart("its actor " + failed.actor() + " has failed; the log shows the error")
+                : ending;
     }
 
     /** Waits until the actor system has ended. */
@@ -582,7 +547,7 @@ final class Node implements AutoCloseable {
     private static <T> T await(CompletionStage<T> stage) {
         try {
             return stage.toCompletableFuture()
-                    .orTimeout(START_LIMIT.toSeconds(), TimeUnit.SECONDS)
+                    .orTimeout(START_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                     .join();
         } catch (CompletionException failure) {
             if (failure.getCause() instanceof RuntimeException cause) {

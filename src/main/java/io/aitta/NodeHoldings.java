@@ -18,18 +18,8 @@ import org.slf4j.LoggerFactory;
  * Measures the data and the free disk space of a node. Values that cannot be read are reported as 0, and the reason is
  * logged. Thread-safe.
  */
-final class NodeHoldings implements Supplier<Holdings> {
+record NodeHoldings(Store store, Path directory, Admission admission) implements Supplier<Holdings> {
     private static final Logger LOG = LoggerFactory.getLogger(NodeHoldings.class);
-
-    private final Store store;
-    private final Path directory;
-    private final Admission admission;
-
-    NodeHoldings(Store store, Path directory, Admission admission) {
-        this.store = store;
-        this.directory = directory;
-        this.admission = admission;
-    }
 
     @Override
     public Holdings get() {

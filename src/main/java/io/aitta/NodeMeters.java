@@ -42,8 +42,8 @@ final class NodeMeters {
     private final NodeId self;
     private final TopologySource messages;
     private final Map<EndedMove.Outcome, Counter> endedMoves = new EnumMap<>(EndedMove.Outcome.class);
-    /** Ids of the ended moves in the last topology that {@link #look} got; null before the first one. */
-    private Set<Long> knownEnded;
+    /** Ids of the ended moves in the last topology that {@link #countEndedMoves} got; null before the first one. */
+    private Set<Long> countedMoves;
 
     NodeMeters(MeterRegistry registry, NodeId self, TopologySource messages) {
         this.registry = registry;
@@ -52,7 +52,11 @@ final class NodeMeters {
     }
 
     void ofServers(Admission open, LocalReplicas replicas, Journal journal, Supplier<Boolean> ready) {
-        gauge("aitta.node.ready", "1 if the node can serve, as /ready says, else 0", ready, one -> one.get() ? 1 : 0);
+        gauge(
+                "aitta.node.ready",
+                "1 if this node can serve requests, else 0. GET /ready says why not",
+                ready,
+                one -> one.get() ? 1 : 0);
         gauge(
                 "aitta.requests.in.flight",
                 "Requests that this node has accepted and not answered yet",
@@ -101,7 +105,7 @@ final class NodeMeters {
         count(
                 replicas,
                 "aitta.partitions.without.primary",
-                "Replicas of this node that know no primary of their partition",
+                "Replicas of this node that do not know the primary of their partition",
                 one -> one.primary().isEmpty());
         count(
                 replicas,
@@ -186,17 +190,17 @@ final class NodeMeters {
     }
 
     /** Counts the moves that have ended since the last call. Call this for every new topology, one at a time. */
-    void look(Topology topology) {
+    void countEndedMoves(Topology topology) {
         var ended = new HashSet<Long>();
         for (EndedMove move : topology.moves().ended()) {
             ended.add(move.move().id());
             boolean isNew =
-                    knownEnded != null && !knownEnded.contains(move.move().id());
+                    countedMoves != null && !countedMoves.contains(move.move().id());
             if (isNew && isOrchestrator()) {
                 endedMoves.get(move.outcome()).increment();
             }
         }
-        knownEnded = ended;
+        countedMoves = ended;
     }
 
     private <T> void gauge(String name, String description, T of, ToDoubleFunction<T> value, String... tags) {

@@ -39,18 +39,13 @@ final class SampledMeters {
     private static final Duration PATIENCE = Duration.ofSeconds(2);
     private static final Holdings NOTHING = new Holdings(Map.of(), 0, 0, 0);
 
-    /** How large the journal is on disk. */
-    @FunctionalInterface
-    interface JournalSize {
-        CompletionStage<Long> bytes();
-    }
-
+    /** @param journalBytes gives the size of the journal on disk */
     record Sources(
             NodeId self,
             LocalReplicas replicas,
             NodeAgents agents,
             Store store,
-            JournalSize journal,
+            Supplier<CompletionStage<Long>> journalBytes,
             Supplier<Holdings> holdings) {}
 
     private final MeterRegistry registry;
@@ -63,7 +58,7 @@ final class SampledMeters {
     private volatile Holdings holdings = NOTHING;
     private volatile long journalBytes;
 
-    /** @param mostPartitions that have labels of their own */
+    /** @param mostPartitions the maximum number of partitions with labels of their own */
     SampledMeters(MeterRegistry registry, int mostPartitions, Sources sources) {
         this.registry = registry;
         this.sources = sources;
@@ -143,7 +138,7 @@ final class SampledMeters {
         } catch (StoreException failure) {
             LOG.warn("Cannot read the metrics of the store", failure);
         }
-        sources.journal.bytes().whenComplete((bytes, failure) -> {
+        sources.journalBytes.get().whenComplete((bytes, failure) -> {
             if (failure == null) {
                 journalBytes = bytes;
             }

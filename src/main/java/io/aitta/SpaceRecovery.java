@@ -26,7 +26,7 @@ final class SpaceRecovery {
     }
 
     /** Call this regularly with the state of the disk, from one thread. Never blocks. */
-    void look(DiskRoom room) {
+    void onRoomChecked(DiskRoom room) {
         long now = System.nanoTime();
         boolean isRunning = thread != null && thread.isAlive();
         if (room != DiskRoom.ENOUGH && !isRunning && (thread == null || now - beganAtNanos >= PAUSE_NANOS)) {

@@ -23,36 +23,37 @@ import java.util.function.Supplier;
 final class TopologyPlacements implements Placements {
     private final Supplier<Topology> topology;
     /** The newest topology on disk: the same as {@link #topology}, or older. */
-    private final Supplier<Topology> remembered;
+    private final Supplier<Topology> onDisk;
 
     private final String incarnation;
     private volatile Optional<KnownCluster> cluster;
 
     /**
-     * @param remembered the newest topology on disk
+     * @param onDisk the newest topology on disk
      * @param incarnation the id of this node's data directory
      * @param cluster the record of the cluster on disk; empty if this node has not joined one yet
      */
     TopologyPlacements(
             Supplier<Topology> topology,
-            Supplier<Topology> remembered,
+            Supplier<Topology> onDisk,
             String incarnation,
             Optional<KnownCluster> cluster) {
         this.topology = topology;
-        this.remembered = remembered;
+        this.onDisk = onDisk;
         this.incarnation = incarnation;
         this.cluster = cluster;
     }
 
-    void welcomed(KnownCluster now) {
+    /** @param now has been forced to disk */
+    void clusterChanged(KnownCluster now) {
         cluster = Optional.of(now);
     }
 
     @Override
     public Set<PartitionId> heldBy(NodeId node) {
         var held = new HashSet<PartitionId>();
-        var now = remembered.get();
-        if (isMeant(now, node)) {
+        var now = onDisk.get();
+        if (knowsThisNode(now, node)) {
             now.partitionsOn(node).forEach(partition -> held.add(partition.id()));
         }
         if (isHeldBy(node, PartitionId.META)) {
@@ -68,14 +69,14 @@ final class TopologyPlacements implements Placements {
         if (isMeta(partition)) {
             return holdsMeta(node);
         }
-        var now = remembered.get();
-        return isMeant(now, node)
+        var now = onDisk.get();
+        return knowsThisNode(now, node)
                 && now.partition(partition).filter(info -> info.isHeldBy(node)).isPresent();
     }
 
     @Override
     public boolean isKnown(NodeId node) {
-        return isMeant(remembered.get(), node);
+        return knowsThisNode(onDisk.get(), node);
     }
 
     @Override
@@ -83,8 +84,8 @@ final class TopologyPlacements implements Placements {
         if (isMeta(partition)) {
             return cluster.isPresent() && !holdsMeta(node);
         }
-        var now = remembered.get();
-        return isMeant(now, node)
+        var now = onDisk.get();
+        return knowsThisNode(now, node)
                 && now.partition(partition).filter(info -> !info.isHeldBy(node)).isPresent();
     }
 
@@ -114,10 +115,11 @@ final class TopologyPlacements implements Placements {
 
     /** Whether the topology has the node with the id of this data directory. */
     boolean isRegistered(NodeId node) {
-        return isMeant(topology.get(), node);
+        return knowsThisNode(topology.get(), node);
     }
 
-    private boolean isMeant(Topology now, NodeId node) {
+    /** Whether the topology has this node with its present data directory, not with an earlier one. */
+    private boolean knowsThisNode(Topology now, NodeId node) {
         return now.node(node)
                 .filter(known -> known.incarnation().equals(incarnation))
                 .isPresent();
@@ -152,16 +154,18 @@ final class TopologyPlacements implements Placements {
 
     @Override
     public Optional<Membership> foundersOf(PartitionId partition, NodeId node) {
-        var now = remembered.get();
+        var now = onDisk.get();
         var founders = isMeta(partition)
                 ? cluster.filter(known -> holdsMeta(node)).map(KnownCluster::founders)
-                : now.partition(partition).filter(info -> isMeant(now, node)).map(PartitionInfo::founders);
+                : now.partition(partition)
+                        .filter(info -> knowsThisNode(now, node))
+                        .map(PartitionInfo::founders);
         return founders.filter(nodes -> nodes.contains(node)).map(nodes -> new Membership(nodes, List.of()));
     }
 
     @Override
     public boolean isGone(PartitionId partition) {
-        var now = remembered.get();
+        var now = onDisk.get();
         return !isMeta(partition)
                 && now.epoch().value() >= partition.tableEpoch()
                 && now.epoch().value() > 0

@@ -31,10 +31,10 @@ export function flagOf(replica, partition, nodes) {
     return ['bad', 'its partition has no primary'];
   }
   if (state?.putBack) {
-    return ['bad', 'its disk was put back to an earlier state: it has no vote until it has taken a whole copy'];
+    return ['bad', 'its disk was restored to an earlier state: it has no vote until it has taken a full copy'];
   }
   if (state?.copying) {
-    return ['busy', 'is being given a whole copy'];
+    return ['busy', 'is being given a full copy'];
   }
   if (partition.state === 'STUCK') {
     return ['busy', "the primary's role is being handed over"];

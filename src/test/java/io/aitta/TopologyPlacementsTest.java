@@ -37,7 +37,7 @@ class TopologyPlacementsTest {
     void aMemberThatComesLaterHoldsMetaButNeverBeginsIt() {
         var placements = placements("i2", FOUNDED);
         assertThat(placements.isHeldBy(N2, PartitionId.META)).isFalse();
-        placements.welcomed(GROWN);
+        placements.clusterChanged(GROWN);
         assertThat(placements.isHeldBy(N2, PartitionId.META)).isTrue();
         assertThat(placements.foundersOf(PartitionId.META, N2)).isEmpty();
         assertThat(placements.holdersOf(PartitionId.META)).containsExactly(N1, N2);
@@ -46,7 +46,7 @@ class TopologyPlacementsTest {
     @Test
     void aMemberThatWasReplacedLetsGo() {
         var placements = placements("i1", GROWN);
-        placements.welcomed(MOVED);
+        placements.clusterChanged(MOVED);
         assertThat(placements.heldBy(N1)).isEmpty();
         assertThat(placements.isHeldBy(N1, PartitionId.META)).isFalse();
         assertThat(placements.foundersOf(PartitionId.META, N1)).isEmpty();

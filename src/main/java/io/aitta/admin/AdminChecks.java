@@ -7,15 +7,14 @@ import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
+import io.aitta.gateway.SafeText;
 import io.aitta.gateway.TableNames;
-import io.aitta.gateway.Text;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /**
  * Checks that all methods of the Admin service share. Changes are refused here only if they can never be valid. The
@@ -40,7 +39,7 @@ final class AdminChecks {
         return new Problem(Code.NOT_FOUND, ErrorReason.PARTITION_NOT_FOUND.name(), message, field, 0, Map.of());
     }
 
-    /** @throws Problem if no table can have that name; the system's own can */
+    /** @throws Problem if no table can have that name. Names of system tables are accepted */
     static void tableName(String name) {
         if (!TableNames.isLegal(name) && !TableNames.isSystem(name)) {
             throw TableNames.illegal(name);
@@ -83,7 +82,7 @@ final class AdminChecks {
                 });
     }
 
-    /** @throws Problem if there is no such partition by now */
+    /** @throws Problem if the topology has no such partition */
     static PartitionInfo partition(io.aitta.core.topology.Topology topology, String table, int partition) {
         return topology.partition(table, partition)
                 .orElseThrow(
@@ -100,23 +99,16 @@ final class AdminChecks {
     }
 
     static Problem noSuchNode(Topology topology, String field, String id) {
-        String named = id.isEmpty() ? "no node is named" : "there is no node '" + Text.shortened(id) + "'";
-        String some = topology.getNodesList().stream()
-                .map(Node::getId)
-                .sorted()
-                .limit(NODES_SHOWN)
-                .collect(Collectors.joining(", "));
-        String hint = some.isEmpty()
-                ? "this node knows of no nodes yet"
-                : "there are: " + some
-                        + (topology.getNodesCount() > NODES_SHOWN ? ", ... (" + topology.getNodesCount() + ")" : "");
-        return problem(ErrorReason.NODE_NOT_FOUND, field, named + "; " + hint);
+        String named = id.isEmpty() ? "no node is named" : "there is no node '" + SafeText.shortened(id) + "'";
+        var names = topology.getNodesList().stream().map(Node::getId).toList();
+        return Problem.inField(
+                ErrorReason.NODE_NOT_FOUND, field, named + "; " + SafeText.known(names, "nodes", NODES_SHOWN));
     }
 
     static void replicas(String field, int count, int least) {
         if (Integer.compareUnsigned(count, least) < 0
                 || Integer.compareUnsigned(count, TopologyState.MAX_REPLICAS) > 0) {
-            throw problem(
+            throw Problem.inField(
                     ErrorReason.BAD_REPLICAS,
                     field,
                     Integer.toUnsignedString(count) + " replicas: a partition has " + least + " to "
@@ -126,20 +118,20 @@ final class AdminChecks {
 
     static void weight(int weight) {
         if (Integer.compareUnsigned(weight, NodeInfo.MAX_WEIGHT) > 0) {
-            throw problem(
+            throw Problem.inField(
                     ErrorReason.BAD_WEIGHT,
                     "weight",
                     "a weight must be 0 to 10,000, not " + Integer.toUnsignedString(weight)
-                            + "; 0 means that the node gets nothing");
+                            + "; 0 means that the node gets no replicas");
         }
     }
 
     static void zone(String zone) {
         if (!ZONE.matcher(zone).matches()) {
-            throw problem(
+            throw Problem.inField(
                     ErrorReason.BAD_ZONE,
                     "zone",
-                    (zone.isEmpty() ? "no zone is named" : "'" + Text.shortened(zone) + "' is not a zone name")
+                    (zone.isEmpty() ? "no zone is named" : "'" + SafeText.shortened(zone) + "' is not a zone name")
                             + "; a name has 1 to 64 letters, digits, '-', '_' and '.'");
         }
     }
@@ -147,7 +139,7 @@ final class AdminChecks {
     /** Refuses an expected epoch that no topology can reach, because it exceeds the largest signed number. */
     static void expectedEpoch(Topology topology, boolean given, long epoch) {
         if (given && epoch < 0) {
-            throw problem(
+            throw Problem.inField(
                     ErrorReason.STALE_EPOCH,
                     "expected_epoch",
                     "the topology is at epoch " + topology.getEpoch() + ", not at " + Long.toUnsignedString(epoch)
@@ -157,7 +149,7 @@ final class AdminChecks {
 
     static void pastEpoch(Topology topology, String field, long epoch) {
         if (epoch < 0) {
-            throw problem(
+            throw Problem.inField(
                     ErrorReason.EPOCH_NOT_FOUND,
                     field,
                     "there is no epoch " + Long.toUnsignedString(epoch) + "; the newest is about "
@@ -166,11 +158,6 @@ final class AdminChecks {
     }
 
     static Problem badOption(String field, String message) {
-        return problem(ErrorReason.BAD_OPTION, field, message);
-    }
-
-    /** The error of a request that can never be valid, because of one field. */
-    static Problem problem(ErrorReason reason, String field, String message) {
-        return Problem.inField(reason, field, message);
+        return Problem.inField(ErrorReason.BAD_OPTION, field, message);
     }
 }

@@ -46,19 +46,19 @@ public record Administration(
     }
 
     List<Object> answerers(
-            Orders orders,
+            OrderSender orders,
             Function<Epoch, CompletionStage<PastAnswer<Topology>>> past,
             BiFunction<Epoch, Epoch, CompletionStage<PastAnswer<List<EpochChange>>>> history,
             Supplier<CompletionStage<OptionalInt>> planned) {
         var live = new LiveState(agents, states);
         return List.of(
                 new TableService(orders, messages, limits),
-                new NodeService(orders, view, messages, states, live),
-                new ReplicaService(orders, view, messages, states, live, planned),
+                new NodeService(orders, view, messages, live),
+                new ReplicaService(orders, view, messages, live, planned),
                 new TopologyService(messages, past, history),
                 new TopologyWatch(messages),
-                new InfoService(view, messages, live, agents, slowThreshold),
-                new CheckService(view, messages, agents, live, planned),
-                new ReplicaComparison(view, messages, states, agents, partitions));
+                new InfoService(view, messages, live, slowThreshold),
+                new CheckService(view, messages, live, planned),
+                new ReplicaComparison(view, messages, live, partitions));
     }
 }

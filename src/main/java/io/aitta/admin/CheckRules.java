@@ -38,8 +38,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The rules of {@code aitta check}: finds the problems of a cluster from one look at its state. A node that is away is
- * reported once, not for each of its replicas.
+ * The rules of {@code aitta check}, which find the problems of a cluster in one observed state. A node that does not
+ * answer is reported once, not for each of its replicas.
  */
 final class CheckRules {
     /** The maximum lag in log entries of a healthy replica. Under load, every replica lags a little. */
@@ -54,7 +54,7 @@ final class CheckRules {
     private static final long MIB = 1 << 20;
     private static final long LOW_DISK_BYTES = 1024 * MIB;
     private static final double LOW_DISK = 0.05;
-    /** The default of aitta.health.reserve: writes that add data are refused. */
+    /** The default of aitta.health.reserve. With less free space, a node refuses writes that add data. */
     private static final long CRITICAL_DISK_BYTES = 512 * MIB;
 
     private static final double CRITICAL_DISK = 0.01;
@@ -65,36 +65,36 @@ final class CheckRules {
     /**
      * The observed state of the cluster.
      *
-     * @param nodes with their states as this node sees them
+     * @param nodes the nodes with their states, as this node sees them
      * @param vitals the reports of the nodes that answered
-     * @param partitions with live state
+     * @param partitions the partitions with their live state
      * @param planned the number of planned moves; empty if the orchestrator does not answer
      */
-    record Look(
+    record ClusterState(
             Topology topology,
             List<Node> nodes,
             Map<NodeId, Vitals> vitals,
             List<Partition> partitions,
-            LiveState.Told told,
+            LiveState.Reports reports,
             List<Migration> moves,
             OptionalInt planned,
             long nowMillis) {}
 
-    private final Look look;
+    private final ClusterState cluster;
     private final List<CheckFinding.Builder> findings = new ArrayList<>();
 
-    private CheckRules(Look look) {
-        this.look = look;
+    private CheckRules(ClusterState cluster) {
+        this.cluster = cluster;
     }
 
     /** The findings, in no particular order. */
-    static List<CheckFinding> findings(Look look) {
-        var rules = new CheckRules(look);
-        look.nodes().forEach(rules::node);
+    static List<CheckFinding> findings(ClusterState cluster) {
+        var rules = new CheckRules(cluster);
+        cluster.nodes().forEach(rules::node);
         rules.epochs();
         rules.clocks();
         rules.orchestrator();
-        look.partitions().forEach(rules::partition);
+        cluster.partitions().forEach(rules::partition);
         return rules.findings.stream().map(CheckFinding.Builder::build).toList();
     }
 
@@ -102,7 +102,7 @@ final class CheckRules {
 
     private void node(Node node) {
         String id = node.getId();
-        var vitals = look.vitals().get(new NodeId(id));
+        var vitals = cluster.vitals().get(new NodeId(id));
         switch (node.getState()) {
             case NODE_DOWN -> about(VERDICT_DEGRADED, CHECK_NODE, id, away(node, "is down"));
             case NODE_UNREACHABLE -> about(VERDICT_DEGRADED, CHECK_NODE, id, away(node, "cannot be reached"));
@@ -122,11 +122,11 @@ final class CheckRules {
     }
 
     private void draining(String node) {
-        Set<NodeId> up = look.nodes().stream()
+        Set<NodeId> up = cluster.nodes().stream()
                 .filter(one -> one.getState() == NodeState.NODE_UP || one.getState() == NodeState.NODE_DRAINING)
                 .map(one -> new NodeId(one.getId()))
                 .collect(Collectors.toSet());
-        String stranded = UnmovableReplicas.on(look.topology(), new NodeId(node), up).stream()
+        String stranded = UnmovableReplicas.on(cluster.topology(), new NodeId(node), up).stream()
                 .map(some -> "; " + some.sentence())
                 .collect(Collectors.joining());
         about(stranded.isEmpty() ? VERDICT_HEALTHY : VERDICT_DEGRADED, CHECK_NODE, node, "is being drained" + stranded);
@@ -156,11 +156,11 @@ final class CheckRules {
     }
 
     private void epochs() {
-        long newest = look.topology().epoch().value();
-        for (Vitals vitals : look.vitals().values()) {
+        long newest = cluster.topology().epoch().value();
+        for (Vitals vitals : cluster.vitals().values()) {
             newest = Math.max(newest, vitals.epoch());
         }
-        for (Vitals vitals : look.vitals().values()) {
+        for (Vitals vitals : cluster.vitals().values()) {
             if (vitals.epoch() < newest) {
                 about(
                         VERDICT_DEGRADED,
@@ -173,7 +173,7 @@ final class CheckRules {
 
     /** Compares each clock with the median, so that one wrong clock does not make the others look wrong. */
     private void clocks() {
-        var ahead = look.vitals().values().stream()
+        var ahead = cluster.vitals().values().stream()
                 .map(Vitals::clockAheadMillis)
                 .sorted()
                 .toList();
@@ -181,7 +181,7 @@ final class CheckRules {
             return;
         }
         long middle = ahead.get((ahead.size() - 1) / 2);
-        for (Vitals vitals : look.vitals().values()) {
+        for (Vitals vitals : cluster.vitals().values()) {
             long difference = vitals.clockAheadMillis() - middle;
             long surely = Math.abs(difference) - vitals.clockUncertaintyMillis();
             if (surely > MAX_CLOCK_DIFFERENCE_MILLIS) {
@@ -196,29 +196,30 @@ final class CheckRules {
     }
 
     private void orchestrator() {
-        if (look.planned().isEmpty()) {
+        if (cluster.planned().isEmpty()) {
             about(
                     VERDICT_DEGRADED,
                     CHECK_ORCHESTRATOR,
                     "",
                     "the orchestrator does not answer: nothing is repaired, moved or changed meanwhile");
-        } else if (look.planned().getAsInt() > 0) {
+        } else if (cluster.planned().getAsInt() > 0) {
             about(
                     VERDICT_HEALTHY,
                     CHECK_MOVE,
                     "",
-                    look.planned().getAsInt() + " moves are planned and wait for their turn");
+                    cluster.planned().getAsInt() + " moves are planned and wait for their turn");
         }
-        if (look.topology().moves().balancingPaused()) {
+        if (cluster.topology().moves().balancingPaused()) {
             about(VERDICT_HEALTHY, CHECK_MOVE, "", "balancing is paused");
         }
-        look.moves().forEach(this::move);
+        cluster.moves().forEach(this::move);
     }
 
     private void move(Migration move) {
-        boolean waits = !move.getMessage().isEmpty() && look.nowMillis() - move.getBegunMillis() > MOVE_MAY_WAIT_MILLIS;
+        boolean waits =
+                !move.getMessage().isEmpty() && cluster.nowMillis() - move.getBegunMillis() > MOVE_MAY_WAIT_MILLIS;
         String message = waits
-                ? "migration " + move.getId() + " does not move on: " + move.getMessage()
+                ? "migration " + move.getId() + " makes no progress: " + move.getMessage()
                 : "migration " + move.getId() + " is under way, " + move.getPercent() + " %";
         add(waits ? VERDICT_DEGRADED : VERDICT_HEALTHY, CHECK_MOVE, message)
                 .setTable(move.getTable())
@@ -252,8 +253,9 @@ final class CheckRules {
 
     private void replica(Partition partition, Replica replica) {
         var state = replica.getState();
-        boolean told = look.told().node(new NodeId(replica.getNode())).isPresent();
-        if (!told || state.getCopying() && partition.getMigration() != 0) {
+        boolean hasAnswered =
+                cluster.reports().node(new NodeId(replica.getNode())).isPresent();
+        if (!hasAnswered || state.getCopying() && partition.getMigration() != 0) {
             return;
         }
         if (!state.getKnown()) {
@@ -265,10 +267,10 @@ final class CheckRules {
                     CHECK_REPLICA,
                     partition,
                     replica,
-                    "has lost log entries that it acknowledged: its disk was put back to an earlier state. It cannot vote"
-                            + " until it has a whole copy: do not stop other nodes before");
+                    "has lost log entries that it acknowledged: its disk was restored to an earlier state. It cannot vote"
+                            + " until it has a full copy: do not stop other nodes until then");
         } else if (state.getCopying()) {
-            about(CHECK_REPLICA, partition, replica, "is being given a whole copy");
+            about(CHECK_REPLICA, partition, replica, "is being given a full copy");
         } else if (state.getLag() > MAX_LAG) {
             about(CHECK_LAG, partition, replica, "lacks " + state.getLag() + " log entries");
         }
@@ -284,7 +286,7 @@ final class CheckRules {
         return partition.getTable().equals(PartitionId.META.table());
     }
 
-    // ---- telling ------------------------------------------------------------------------------------------------
+    // ---- findings -----------------------------------------------------------------------------------------------
 
     private void about(CheckVerdict severity, CheckKind kind, String node, String what) {
         add(severity, kind, node.isEmpty() ? what : "node " + node + " " + what).setNode(node);

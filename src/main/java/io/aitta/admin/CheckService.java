@@ -7,7 +7,6 @@ import io.aitta.core.topology.Topology;
 import io.aitta.gateway.Call;
 import io.aitta.gateway.TopologySource;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
@@ -27,26 +26,22 @@ import java.util.function.Supplier;
 
 /**
  * Checks the whole cluster by asking all nodes. If it finds problems, it checks again a moment later and reports only
- * those that it finds both times. So it ignores short states, such as a primary that is being handed over. Thread-safe.
+ * those that it finds both times. This leaves out brief states, such as the hand-over of a primary. Thread-safe.
  */
 record CheckService(
-        TopologyView view,
-        TopologySource messages,
-        NodeAgents agents,
-        LiveState live,
-        Supplier<CompletionStage<OptionalInt>> planned) {
+        TopologyView view, TopologySource messages, LiveState live, Supplier<CompletionStage<OptionalInt>> planned) {
     private static final int MAX_FINDINGS = 1_000;
     private static final long MOMENT_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
 
     CompletionStage<CheckClusterResponse> checkCluster(CheckClusterRequest request, Call call) {
         long deadlineNanos = call.deadlineNanos();
-        return look(deadlineNanos).thenCompose(first -> {
+        return observe(deadlineNanos).thenCompose(first -> {
             var found = CheckRules.findings(first);
             long left = deadlineNanos - System.nanoTime() - MOMENT_NANOS;
             if (found.stream().noneMatch(CheckService::isProblem) || left < MOMENT_NANOS) {
                 return CompletableFuture.completedFuture(response(first, found));
             }
-            return later(() -> look(deadlineNanos))
+            return later(() -> observe(deadlineNanos))
                     .thenApply(second -> response(second, lasting(found, CheckRules.findings(second))));
         });
     }
@@ -57,32 +52,32 @@ record CheckService(
                 .thenCompose(stage -> stage);
     }
 
-    // ---- looking ------------------------------------------------------------------------------------------------
+    // ---- the state of the cluster -------------------------------------------------------------------------------
 
-    private CompletionStage<CheckRules.Look> look(long deadlineNanos) {
+    private CompletionStage<CheckRules.ClusterState> observe(long deadlineNanos) {
         Topology topology = view.current();
         List<PartitionInfo> partitions = topology.partitions();
-        var told = live.ofGroups(partitions, deadlineNanos).toCompletableFuture();
+        var reports = live.ofGroups(partitions, deadlineNanos).toCompletableFuture();
         var nodes = topology.nodes().stream()
                 .map(NodeInfo::id)
                 .filter(node -> !live.isDown(node))
                 .toList();
-        var vitals = live.ask(nodes, deadlineNanos, agents::vitals).toCompletableFuture();
+        var vitals = live.ask(nodes, deadlineNanos, live.agents()::vitals).toCompletableFuture();
         var moves = live.migrations(topology, move -> true, deadlineNanos).toCompletableFuture();
         var waiting = planned.get().toCompletableFuture();
-        return CompletableFuture.allOf(told, vitals, moves, waiting)
-                .thenApply(all -> new CheckRules.Look(
+        return CompletableFuture.allOf(reports, vitals, moves, waiting)
+                .thenApply(all -> new CheckRules.ClusterState(
                         topology,
                         messages.current().getNodesList(),
                         vitals.join(),
-                        LivePartition.all(topology, partitions, told.join()),
-                        told.join(),
+                        LivePartition.all(topology, partitions, reports.join()),
+                        reports.join(),
                         moves.join(),
                         waiting.join(),
                         System.currentTimeMillis()));
     }
 
-    // ---- telling ------------------------------------------------------------------------------------------------
+    // ---- the response -------------------------------------------------------------------------------------------
 
     private static boolean isProblem(CheckFinding finding) {
         return finding.getSeverity() != CheckVerdict.VERDICT_HEALTHY;
@@ -102,7 +97,7 @@ record CheckService(
                 .toList();
     }
 
-    private static CheckClusterResponse response(CheckRules.Look look, List<CheckFinding> findings) {
+    private static CheckClusterResponse response(CheckRules.ClusterState cluster, List<CheckFinding> findings) {
         var sorted = findings.stream()
                 .sorted(Comparator.comparing(CheckFinding::getSeverityValue)
                         .reversed()
@@ -116,26 +111,26 @@ record CheckService(
                         sorted.isEmpty()
                                 ? CheckVerdict.VERDICT_HEALTHY
                                 : sorted.get(0).getSeverity())
-                .setEpoch(look.topology().epoch().value())
-                .setPartitions(look.partitions().size())
-                .setReplicas(look.partitions().stream()
+                .setEpoch(cluster.topology().epoch().value())
+                .setPartitions(cluster.partitions().size())
+                .setReplicas(cluster.partitions().stream()
                         .mapToInt(Partition::getReplicasCount)
                         .sum())
                 .addAllFindings(sorted.subList(0, Math.min(MAX_FINDINGS, sorted.size())))
                 .setFindingsLeftOut(Math.max(0, sorted.size() - MAX_FINDINGS));
-        look.nodes().forEach(node -> message.addNodes(vitals(node, look)));
+        cluster.nodes().forEach(node -> message.addNodes(vitals(node, cluster)));
         return message.build();
     }
 
-    private static NodeVitals.Builder vitals(Node node, CheckRules.Look look) {
+    private static NodeVitals.Builder vitals(Node node, CheckRules.ClusterState cluster) {
         var message = NodeVitals.newBuilder().setNode(node.getId()).setState(node.getState());
-        var told = look.vitals().get(new NodeId(node.getId()));
-        if (told != null) {
+        var report = cluster.vitals().get(new NodeId(node.getId()));
+        if (report != null) {
             message.setAnswered(true)
-                    .setEpoch(told.epoch())
-                    .setClockAheadMillis(told.clockAheadMillis())
-                    .setClockUncertaintyMillis(told.clockUncertaintyMillis());
-            told.disks()
+                    .setEpoch(report.epoch())
+                    .setClockAheadMillis(report.clockAheadMillis())
+                    .setClockUncertaintyMillis(report.clockUncertaintyMillis());
+            report.disks()
                     .forEach(disk -> message.addDisks(DiskSpace.newBuilder()
                             .setPath(disk.path())
                             .setFreeBytes(disk.freeBytes())

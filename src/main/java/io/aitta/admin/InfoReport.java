@@ -26,7 +26,7 @@ import java.util.function.Predicate;
  * Computes the answer to {@code GetInfo} from the nodes' reports. Immutable.
  *
  * @param onlyTable empty: all tables
- * @param partitions those of these tables, with their state
+ * @param partitions the partitions of these tables, with their live state
  * @param figures the reports of the nodes that answered
  */
 record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, NodeFigures> figures) {
@@ -62,7 +62,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .build();
     }
 
-    NodeStatus node(Node node, Optional<NodeReport> told) {
+    NodeStatus node(Node node, Optional<NodeReport> reported) {
         var status = NodeStatus.newBuilder().setNode(node.getId()).setState(node.getState());
         var held = partitions.stream()
                 .flatMap(one -> one.getReplicasList().stream())
@@ -74,7 +74,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .setLearners(count(held, Role.LEARNER))
                 .setReplicasDown(down(states))
                 .setMaxLag(maxLag(states));
-        told.ifPresent(report -> status.setKeysReadPerSecond(report.readsPerSecond())
+        reported.ifPresent(report -> status.setKeysReadPerSecond(report.readsPerSecond())
                 .setOperationsPerSecond(report.writesPerSecond())
                 .setStoreBytes(report.storeBytes())
                 .setJournalBytes(report.journalBytes())
@@ -83,7 +83,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
         if (load != null) {
             put(status, load);
         }
-        return status.setAnswered(load != null && told.isPresent()).build();
+        return status.setAnswered(load != null && reported.isPresent()).build();
     }
 
     private void put(NodeStatus.Builder status, NodeFigures load) {

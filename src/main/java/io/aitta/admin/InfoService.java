@@ -26,8 +26,7 @@ import java.util.concurrent.CompletionStage;
  *
  * @param slowThreshold the duration from which this node counts a request as slow
  */
-record InfoService(
-        TopologyView view, TopologySource messages, LiveState live, NodeAgents agents, Duration slowThreshold) {
+record InfoService(TopologyView view, TopologySource messages, LiveState live, Duration slowThreshold) {
     private static final int SLOW_UNLESS_SAID = 100;
 
     CompletionStage<GetInfoResponse> getInfo(GetInfoRequest request, Call call) {
@@ -35,12 +34,12 @@ record InfoService(
         long deadlineNanos = call.deadlineNanos();
         Topology topology = view.current();
         var nodes = nodes(request.getNode());
-        var figures = live.ask(ids(nodes), deadlineNanos, agents::figures);
+        var figures = live.ask(ids(nodes), deadlineNanos, live.agents()::figures);
         // Ask every node, because only the primary knows the lag of its secondaries.
-        return live.ofAll(ids(nodes("")), deadlineNanos).thenCombine(figures, (told, load) -> {
+        return live.ofAll(ids(nodes("")), deadlineNanos).thenCombine(figures, (reports, load) -> {
             List<PartitionInfo> wanted =
                     request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
-            var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, told), load);
+            var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), load);
             var response = GetInfoResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
                     .setWallTimeMillis(System.currentTimeMillis())
@@ -49,7 +48,7 @@ record InfoService(
                     .filter(table ->
                             request.getTable().isEmpty() || request.getTable().equals(table.getName()))
                     .forEach(table -> response.addTables(report.table(table)));
-            nodes.forEach(node -> response.addNodes(report.node(node, told.node(new NodeId(node.getId())))));
+            nodes.forEach(node -> response.addNodes(report.node(node, reports.node(new NodeId(node.getId())))));
             return response.build();
         });
     }
@@ -86,11 +85,11 @@ record InfoService(
         }
         int most = request.getLimit() == 0 ? SLOW_UNLESS_SAID : request.getLimit();
         var nodes = ids(nodes(request.getNode()));
-        var asked = live.ask(
-                nodes, call.deadlineNanos(), (node, limit) -> agents.slow(node, request.getTable(), most, limit));
-        return asked.thenApply(told -> {
+        var asked = live.ask(nodes, call.deadlineNanos(), (node, limit) -> live.agents()
+                .slow(node, request.getTable(), most, limit));
+        return asked.thenApply(answers -> {
             var all = new ArrayList<io.aitta.proto.v1.SlowRequest>();
-            told.forEach((node, requests) -> requests.forEach(one -> all.add(encoded(node, one))));
+            answers.forEach((node, requests) -> requests.forEach(one -> all.add(encoded(node, one))));
             var response = GetSlowLogResponse.newBuilder().setThresholdMillis(millis(slowThreshold.toNanos()));
             all.stream()
                     .sorted(Comparator.comparingLong(io.aitta.proto.v1.SlowRequest::getWallTimeMillis)
@@ -98,7 +97,7 @@ record InfoService(
                     .limit(most)
                     .forEach(response::addRequests);
             nodes.stream()
-                    .filter(node -> !told.containsKey(node))
+                    .filter(node -> !answers.containsKey(node))
                     .forEach(node -> response.addSilentNodes(node.value()));
             return response.build();
         });

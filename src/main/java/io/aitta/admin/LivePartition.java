@@ -27,18 +27,18 @@ import java.util.Optional;
 final class LivePartition {
     private LivePartition() {}
 
-    static List<Partition> all(Topology topology, Collection<PartitionInfo> partitions, LiveState.Told told) {
+    static List<Partition> all(Topology topology, Collection<PartitionInfo> partitions, LiveState.Reports reports) {
         var moves = topology.moves().byPartition();
         return partitions.stream()
-                .map(info -> of(info, plain(topology, info, moves), told))
+                .map(info -> of(info, plain(topology, info, moves), reports))
                 .toList();
     }
 
     /** The partitions of one node, each with the state of that node's replica only. */
-    static List<Partition> on(NodeId node, Topology topology, LiveState.Told told) {
+    static List<Partition> on(NodeId node, Topology topology, LiveState.Reports reports) {
         var moves = topology.moves().byPartition();
         return topology.partitionsOn(node).stream()
-                .map(info -> ofOne(info, plain(topology, info, moves), node, told))
+                .map(info -> ofOne(info, plain(topology, info, moves), node, reports))
                 .toList();
     }
 
@@ -51,15 +51,15 @@ final class LivePartition {
         return TopologyEncoder.encode(partition, wanted, move == null ? 0 : move.id());
     }
 
-    private static Partition of(PartitionInfo info, Partition plain, LiveState.Told told) {
-        var primary = primary(info, told);
-        var message = plain.toBuilder().setState(state(info, primary, told));
+    private static Partition of(PartitionInfo info, Partition plain, LiveState.Reports reports) {
+        var primary = primary(info, reports);
+        var message = plain.toBuilder().setState(state(info, primary, reports));
         primary.ifPresent(there ->
                 message.setTerm(Math.max(plain.getTerm(), there.report().term())));
         for (Replica.Builder replica : message.getReplicasBuilderList()) {
             var node = new NodeId(replica.getNode());
-            replica.setState(state(told.replica(info.id(), node), primary));
-            if (lacksCopy(replica.getState(), primary, told.group(info.id()).map(group -> group.peers()
+            replica.setState(state(reports.replica(info.id(), node), primary));
+            if (lacksCopy(replica.getState(), primary, reports.group(info.id()).map(group -> group.peers()
                     .get(node)))) {
                 replica.getStateBuilder().setCopying(true);
             }
@@ -86,11 +86,11 @@ final class LivePartition {
     }
 
     /** Like {@link #of}, but with the state of a single replica. The state of the partition as a whole is not known. */
-    private static Partition ofOne(PartitionInfo info, Partition plain, NodeId only, LiveState.Told told) {
+    private static Partition ofOne(PartitionInfo info, Partition plain, NodeId only, LiveState.Reports reports) {
         var message = plain.toBuilder();
         for (Replica.Builder replica : message.getReplicasBuilderList()) {
             if (replica.getNode().equals(only.value())) {
-                replica.setState(state(told.replica(info.id(), only), Optional.empty()));
+                replica.setState(state(reports.replica(info.id(), only), Optional.empty()));
             }
         }
         return message.build();
@@ -98,10 +98,10 @@ final class LivePartition {
 
     private record Leader(NodeId node, ReplicaReport report) {}
 
-    private static Optional<Leader> primary(PartitionInfo info, LiveState.Told told) {
+    private static Optional<Leader> primary(PartitionInfo info, LiveState.Reports reports) {
         return info.replicas().stream()
                 .map(ReplicaInfo::node)
-                .flatMap(node -> told
+                .flatMap(node -> reports
                         .replica(info.id(), node)
                         .filter(report -> !report.failed() && report.role() == Role.PRIMARY)
                         .map(report -> new Leader(node, report))
@@ -109,9 +109,9 @@ final class LivePartition {
                 .max(Comparator.comparingLong(leader -> leader.report().term()));
     }
 
-    private static PartitionState state(PartitionInfo info, Optional<Leader> primary, LiveState.Told told) {
+    private static PartitionState state(PartitionInfo info, Optional<Leader> primary, LiveState.Reports reports) {
         if (primary.isPresent()) {
-            if (told.group(info.id()).filter(LivePartition::lacksMajority).isPresent()) {
+            if (reports.group(info.id()).filter(LivePartition::lacksMajority).isPresent()) {
                 return PartitionState.NO_PRIMARY;
             }
             var report = primary.get().report();
@@ -120,7 +120,7 @@ final class LivePartition {
                     : report.slowedDown() ? PartitionState.SLOWDOWN : PartitionState.ACTIVE;
         }
         // A node that is up but has sent no report may have the primary.
-        boolean maybe = info.voters().stream().anyMatch(told::isSilent);
+        boolean maybe = info.voters().stream().anyMatch(reports::isSilent);
         return maybe ? PartitionState.PARTITION_STATE_UNSPECIFIED : PartitionState.NO_PRIMARY;
     }
 
@@ -130,11 +130,11 @@ final class LivePartition {
         return members.voters().stream().filter(group::isReachable).count() < members.majority();
     }
 
-    private static ReplicaState state(Optional<ReplicaReport> told, Optional<Leader> primary) {
-        if (told.isEmpty()) {
+    private static ReplicaState state(Optional<ReplicaReport> reported, Optional<Leader> primary) {
+        if (reported.isEmpty()) {
             return ReplicaState.getDefaultInstance();
         }
-        var report = told.get();
+        var report = reported.get();
         return ReplicaState.newBuilder()
                 .setKnown(true)
                 .setFailed(report.failed())
@@ -144,7 +144,7 @@ final class LivePartition {
                 .setLag(primary.map(there -> Math.max(0, there.report().lastIndex() - report.lastIndex()))
                         .orElse(0L))
                 .setCopying(report.copyBytes() > 0)
-                .setPutBack(report.role() == Role.PUT_BACK)
+                .setPutBack(report.role() == Role.DISK_RESTORED)
                 .build();
     }
 }

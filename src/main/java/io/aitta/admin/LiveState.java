@@ -35,13 +35,13 @@ record LiveState(NodeAgents agents, NodeStates states) {
     private static final Duration PATIENCE = Duration.ofSeconds(2);
 
     /** The reports of the nodes that answered. */
-    static final class Told {
+    static final class Reports {
         private final Map<NodeId, NodeReport> nodes;
         private final Map<NodeId, Map<PartitionId, ReplicaReport>> replicas = new HashMap<>();
         private final Map<PartitionId, PartitionReport> primaries = new HashMap<>();
         private final Set<NodeId> up;
 
-        private Told(Map<NodeId, NodeReport> nodes, Collection<List<PartitionReport>> groups, Set<NodeId> up) {
+        private Reports(Map<NodeId, NodeReport> nodes, Collection<List<PartitionReport>> groups, Set<NodeId> up) {
             this.nodes = Map.copyOf(nodes);
             this.up = Set.copyOf(up);
             nodes.forEach((node, report) -> {
@@ -79,7 +79,7 @@ record LiveState(NodeAgents agents, NodeStates states) {
     }
 
     /** Asks for the state of each replica of these partitions, and for the primaries' reports on their groups. */
-    CompletionStage<Told> ofGroups(Collection<PartitionInfo> partitions, long deadlineNanos) {
+    CompletionStage<Reports> ofGroups(Collection<PartitionInfo> partitions, long deadlineNanos) {
         var wanted = new HashMap<NodeId, List<PartitionId>>();
         for (PartitionInfo partition : partitions) {
             for (ReplicaInfo replica : partition.replicas()) {
@@ -93,14 +93,14 @@ record LiveState(NodeAgents agents, NodeStates states) {
         var reported = this.<List<PartitionReport>>ask(
                 wanted.keySet(), deadlineNanos, (node, limit) -> agents.reports(node, wanted.get(node), limit)
                         .thenApply(Optional::of));
-        return described.thenCombine(reported, (nodes, groups) -> new Told(nodes, groups.values(), states.up()));
+        return described.thenCombine(reported, (nodes, groups) -> new Reports(nodes, groups.values(), states.up()));
     }
 
     /** Asks these nodes for the state of all their replicas, except those that are down. */
-    CompletionStage<Told> ofAll(Collection<NodeId> nodes, long deadlineNanos) {
+    CompletionStage<Reports> ofAll(Collection<NodeId> nodes, long deadlineNanos) {
         var present = nodes.stream().filter(node -> !isDown(node)).toList();
         return ask(present, deadlineNanos, (node, limit) -> agents.describe(node, List.of(), limit))
-                .thenApply(described -> new Told(described, List.of(), states.up()));
+                .thenApply(described -> new Reports(described, List.of(), states.up()));
     }
 
     boolean isDown(NodeId node) {
@@ -117,7 +117,7 @@ record LiveState(NodeAgents agents, NodeStates states) {
         var answers = new ConcurrentHashMap<NodeId, T>();
         var asked = nodes.stream()
                 .map(node -> question.apply(node, limit)
-                        .thenAccept(told -> told.ifPresent(answer -> answers.put(node, answer)))
+                        .thenAccept(answer -> answer.ifPresent(given -> answers.put(node, given)))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new);
         return CompletableFuture.allOf(asked).thenApply(all -> answers);
@@ -130,7 +130,7 @@ record LiveState(NodeAgents agents, NodeStates states) {
                 .flatMap(move -> topology.partition(move.partition()).stream())
                 .toList();
         return ofGroups(partitions, deadlineNanos)
-                .thenApply(told ->
-                        moves.stream().map(move -> Migrations.of(move, told)).toList());
+                .thenApply(reports ->
+                        moves.stream().map(move -> Migrations.of(move, reports)).toList());
     }
 }

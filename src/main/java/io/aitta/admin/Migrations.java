@@ -25,11 +25,11 @@ final class Migrations {
 
     private Migrations() {}
 
-    static Migration of(Move move, LiveState.Told told) {
+    static Migration of(Move move, LiveState.Reports reports) {
         return underWay(
                 move,
-                told.group(move.partition()),
-                move.to().flatMap(target -> told.replica(move.partition(), target)));
+                reports.group(move.partition()),
+                move.to().flatMap(target -> reports.replica(move.partition(), target)));
     }
 
     /** The last move of a partition, which may have ended already; empty if there is none. */

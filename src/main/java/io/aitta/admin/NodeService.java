@@ -1,17 +1,17 @@
 package io.aitta.admin;
 
 import io.aitta.core.NodeId;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
+import io.aitta.core.topology.RemovedNode;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.Topology;
-import io.aitta.core.topology.TopologyCommand;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.planner.UnmovableReplicas;
 import io.aitta.core.topology.rules.Decision;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.gateway.Call;
 import io.aitta.gateway.TopologySource;
-import io.aitta.orchestrator.NodeStates;
-import io.aitta.orchestrator.Order;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgents.NodeReport;
 import io.aitta.proto.v1.ChangeResponse;
@@ -22,12 +22,14 @@ import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
+import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
 import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -39,19 +41,41 @@ import java.util.stream.Stream;
  * Describes nodes from the topology and their own reports, and sends requested changes to the orchestrator.
  * Thread-safe.
  */
-record NodeService(Orders orders, TopologyView view, TopologySource messages, NodeStates states, LiveState live) {
-    CompletionStage<ListNodesResponse> listNodes(ListNodesRequest request, Call call) {
+record NodeService(OrderSender orders, TopologyView view, TopologySource messages, LiveState live) {
+    /** The maximum number of removed nodes in an answer. */
+    private static final int REMOVED_SHOWN = 10;
+
+    CompletionStage<ListNodesResponse> listNodes(ListNodesRequest request) {
         var now = messages.current();
         return CompletableFuture.completedFuture(ListNodesResponse.newBuilder()
                 .setEpoch(now.getEpoch())
                 .addAllNodes(now.getNodesList())
-                .addAllNodes(messages.removedNodes(now))
+                .addAllNodes(removedNodes(view.current(), now))
                 .build());
+    }
+
+    /** The nodes that were removed last, the newest at the end, without those whose id is in {@code now} again. */
+    static List<Node> removedNodes(Topology topology, io.aitta.proto.v1.Topology now) {
+        // The topology lists removed data directories. Several of them may have had the same node id, and a present
+        // node may have it too.
+        var removed = new LinkedHashSet<String>();
+        for (RemovedNode node : topology.removed()) {
+            removed.remove(node.id().value());
+            removed.add(node.id().value());
+        }
+        now.getNodesList().forEach(node -> removed.remove(node.getId()));
+        return removed.stream()
+                .skip(Math.max(0, removed.size() - REMOVED_SHOWN))
+                .map(id -> Node.newBuilder()
+                        .setId(id)
+                        .setState(NodeState.NODE_REMOVED)
+                        .build())
+                .toList();
     }
 
     CompletionStage<DescribeNodeResponse> describeNode(DescribeNodeRequest request, Call call) {
         var now = messages.current();
-        Node known = Stream.concat(now.getNodesList().stream(), messages.removedNodes(now).stream())
+        Node known = Stream.concat(now.getNodesList().stream(), removedNodes(view.current(), now).stream())
                 .filter(one -> one.getId().equals(request.getNode()))
                 .findFirst()
                 .orElseThrow(() -> AdminChecks.noSuchNode(now, "node", request.getNode()));
@@ -66,13 +90,13 @@ record NodeService(Orders orders, TopologyView view, TopologySource messages, No
                         move -> move.to().filter(node::equals).isPresent()
                                 || move.from().filter(node::equals).isPresent(),
                         deadlineNanos)
-                .thenCombine(described, (moves, told) -> {
+                .thenCombine(described, (moves, reports) -> {
                     var itself = known.toBuilder();
-                    told.node(node).ifPresent(report -> itself.setLoad(load(report)));
+                    reports.node(node).ifPresent(report -> itself.setLoad(load(report)));
                     message.setNode(itself).addAllMigrations(moves);
-                    UnmovableReplicas.on(topology, node, states.up())
+                    UnmovableReplicas.on(topology, node, live.states().up())
                             .forEach(some -> message.addStranded(some.sentence()));
-                    return message.addAllPartitions(LivePartition.on(node, topology, told))
+                    return message.addAllPartitions(LivePartition.on(node, topology, reports))
                             .build();
                 });
     }
@@ -120,15 +144,18 @@ record NodeService(Orders orders, TopologyView view, TopologySource messages, No
     CompletionStage<RemoveNodeResponse> removeNode(RemoveNodeRequest request, Call call) {
         NodeId node = id("node", request.getNode());
         Topology topology = view.current();
-        var consequences = consequences(topology, node, states.up(), request.getForce());
+        var consequences = consequences(topology, node, live.states().up(), request.getForce());
         if (!request.getDryRun()) {
             return orders.send(new Order.RemoveNode(node, request.getForce()), call)
                     .thenApply(done -> consequences.setEpoch(done.epoch()).build());
         }
-        var decision =
-                TopologyState.decide(topology, new TopologyCommand.RemoveNode(node, request.getForce(), states.up()));
+        var decision = TopologyState.decide(
+                topology,
+                new Ordered(
+                        new Order.RemoveNode(node, request.getForce()),
+                        live.states().up()));
         if (decision instanceof Decision.Refused refused) {
-            throw Orders.refused(
+            throw OrderSender.refused(
                     refused.refusal().reason().name(), refused.refusal().message());
         }
         return CompletableFuture.completedFuture(

@@ -4,9 +4,8 @@ import io.aitta.core.NodeId;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.gateway.Call;
-import io.aitta.gateway.Text;
+import io.aitta.gateway.SafeText;
 import io.aitta.gateway.TopologySource;
-import io.aitta.orchestrator.NodeStates;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
@@ -41,8 +40,7 @@ import java.util.stream.Collectors;
  * <p>This class keeps no state. The client repeats its request with the id of the comparison, and any node can answer.
  * Thread-safe.
  */
-record ReplicaComparison(
-        TopologyView view, TopologySource messages, NodeStates states, NodeAgents agents, PartitionAccess partitions) {
+record ReplicaComparison(TopologyView view, TopologySource messages, LiveState live, PartitionAccess partitions) {
     private static final Pattern COMPARISON = Pattern.compile("[0-9a-f]{32}");
     /** A replica whose node does not answer within this time is not compared. */
     private static final Duration PATIENCE = Duration.ofSeconds(2);
@@ -56,7 +54,7 @@ record ReplicaComparison(
         if (!begun.isEmpty() && !COMPARISON.matcher(begun).matches()) {
             throw AdminChecks.badOption(
                     "comparison",
-                    "'" + Text.shortened(begun)
+                    "'" + SafeText.shortened(begun)
                             + "' is not a comparison; send the value of an earlier response, or none to start one");
         }
         var partition = AdminChecks.partition(view.current(), request.getTable(), request.getPartition());
@@ -66,7 +64,7 @@ record ReplicaComparison(
     private CompletionStage<CompareReplicasResponse> begin(PartitionInfo partition, long deadlineNanos) {
         String comparison = UUID.randomUUID().toString().replace("-", "");
         var limit = Duration.ofNanos(Math.min(left(deadlineNanos) / 4, PATIENCE.toNanos()));
-        return ask(partition, node -> agents.beginDigest(node, partition.id(), comparison, limit))
+        return ask(partition, node -> live.agents().beginDigest(node, partition.id(), comparison, limit))
                 .thenCompose(begun -> partitions
                         .write(
                                 partition.id(),
@@ -82,8 +80,8 @@ record ReplicaComparison(
     private CompletionStage<CompareReplicasResponse> await(
             PartitionInfo partition, String comparison, long deadlineNanos) {
         var limit = Duration.ofNanos(left(deadlineNanos - MARGIN_NANOS));
-        return ask(partition, node -> agents.digest(node, partition.id(), comparison, limit))
-                .thenApply(told -> response(comparison, told));
+        return ask(partition, node -> live.agents().digest(node, partition.id(), comparison, limit))
+                .thenApply(digests -> response(comparison, digests));
     }
 
     private static long left(long deadlineNanos) {
@@ -91,19 +89,19 @@ record ReplicaComparison(
     }
 
     /** One node's answer. Answers are kept in the order of the partition's replicas. */
-    private record Told(NodeId node, Digest digest) {}
+    private record NodeDigest(NodeId node, Digest digest) {}
 
-    private CompletionStage<List<Told>> ask(
+    private CompletionStage<List<NodeDigest>> ask(
             PartitionInfo partition, Function<NodeId, CompletionStage<Optional<Digest>>> question) {
-        var asked = new ArrayList<CompletableFuture<Told>>();
+        var asked = new ArrayList<CompletableFuture<NodeDigest>>();
         for (ReplicaInfo replica : partition.replicas()) {
             var node = replica.node();
             asked.add(
-                    states.of(node) == NodeStates.NodeState.DOWN
-                            ? CompletableFuture.completedFuture(new Told(node, Digest.failed("its node is down")))
+                    live.isDown(node)
+                            ? CompletableFuture.completedFuture(new NodeDigest(node, Digest.failed("its node is down")))
                             : question.apply(node)
-                                    .thenApply(told -> new Told(
-                                            node, told.orElseGet(() -> Digest.failed("its node does not answer"))))
+                                    .thenApply(digest -> new NodeDigest(
+                                            node, digest.orElseGet(() -> Digest.failed("its node does not answer"))))
                                     .toCompletableFuture());
         }
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))
@@ -112,21 +110,21 @@ record ReplicaComparison(
 
     // ---- the verdict --------------------------------------------------------------------------------------------
 
-    private static CompareReplicasResponse notBegun(String comparison, List<Told> begun, String why) {
+    private static CompareReplicasResponse notBegun(String comparison, List<NodeDigest> begun, String why) {
         return response(
                 comparison,
                 begun.stream()
                         .map(one -> one.digest().state() == Digest.State.FAILED
                                 ? one
-                                : new Told(
+                                : new NodeDigest(
                                         one.node(), Digest.failed("the entry for comparison was not written: " + why)))
                         .toList());
     }
 
-    private static CompareReplicasResponse response(String comparison, List<Told> told) {
+    private static CompareReplicasResponse response(String comparison, List<NodeDigest> digests) {
         var message = CompareReplicasResponse.newBuilder().setComparison(comparison);
-        Optional<Digest> common = common(told);
-        told.forEach(one -> message.addReplicas(replica(one, common)));
+        Optional<Digest> common = common(digests);
+        digests.forEach(one -> message.addReplicas(replica(one, common)));
         common.ifPresent(digest -> message.setLogIndex(digest.index()));
         return message.setResult(overall(message.getReplicasList())).build();
     }
@@ -146,10 +144,10 @@ record ReplicaComparison(
      * The digest that most replicas have. If several are equally frequent, the one of the first replica in the
      * topology's list.
      */
-    private static Optional<Digest> common(List<Told> told) {
+    private static Optional<Digest> common(List<NodeDigest> digests) {
         Map<Digest, Integer> holders = new HashMap<>();
-        var done = told.stream()
-                .map(Told::digest)
+        var done = digests.stream()
+                .map(NodeDigest::digest)
                 .filter(digest -> digest.state() == Digest.State.DONE)
                 .toList();
         done.forEach(digest -> holders.merge(digest, 1, Integer::sum));
@@ -161,10 +159,10 @@ record ReplicaComparison(
                 .findFirst();
     }
 
-    private static ReplicaDigest.Builder replica(Told told, Optional<Digest> common) {
-        var digest = told.digest();
+    private static ReplicaDigest.Builder replica(NodeDigest answer, Optional<Digest> common) {
+        var digest = answer.digest();
         var message = ReplicaDigest.newBuilder()
-                .setNode(told.node().value())
+                .setNode(answer.node().value())
                 .setLogIndex(digest.index())
                 .setLogTerm(digest.term())
                 .setMessage(digest.message());

@@ -4,6 +4,7 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.Moves;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.TableInfo;
@@ -14,8 +15,6 @@ import io.aitta.gateway.Call;
 import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
 import io.aitta.gateway.TopologySource;
-import io.aitta.orchestrator.NodeStates;
-import io.aitta.orchestrator.Order;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.proto.v1.AddReplicaRequest;
@@ -60,10 +59,9 @@ import java.util.stream.Collectors;
  * @param planned asks for the number of planned moves that have not begun; empty if the orchestrator does not answer
  */
 record ReplicaService(
-        Orders orders,
+        OrderSender orders,
         TopologyView view,
         TopologySource messages,
-        NodeStates states,
         LiveState live,
         Supplier<CompletionStage<OptionalInt>> planned) {
     /** Maximum partitions per live-state response. */
@@ -79,13 +77,13 @@ record ReplicaService(
         AdminChecks.partition(messages.current(), request.getTable(), request.getPartition());
         Topology topology = view.current();
         PartitionInfo partition = AdminChecks.partition(topology, request.getTable(), request.getPartition());
-        return live.ofGroups(List.of(partition), call.deadlineNanos()).thenApply(told -> {
+        return live.ofGroups(List.of(partition), call.deadlineNanos()).thenApply(reports -> {
             var message = DescribePartitionResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
-                    .setPartition(LivePartition.all(topology, List.of(partition), told)
+                    .setPartition(LivePartition.all(topology, List.of(partition), reports)
                             .get(0));
             Optional.ofNullable(topology.moves().byPartition().get(partition.id()))
-                    .ifPresent(move -> message.setMigration(Migrations.of(move, told)));
+                    .ifPresent(move -> message.setMigration(Migrations.of(move, reports)));
             return message.build();
         });
     }
@@ -112,9 +110,9 @@ record ReplicaService(
         Topology topology = view.current();
         List<PartitionInfo> partitions =
                 request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
-        return live.ofGroups(partitions, call.deadlineNanos()).thenApply(told -> ListPartitionsResponse.newBuilder()
+        return live.ofGroups(partitions, call.deadlineNanos()).thenApply(reports -> ListPartitionsResponse.newBuilder()
                 .setEpoch(topology.epoch().value())
-                .addAllPartitions(LivePartition.all(topology, partitions, told))
+                .addAllPartitions(LivePartition.all(topology, partitions, reports))
                 .build());
     }
 
@@ -173,7 +171,8 @@ record ReplicaService(
                 .collect(Collectors.toSet());
         Predicate<PartitionId> wanted =
                 partition -> table.isEmpty() || partition.table().equals(table.get());
-        var plan = Planner.plan(due(topology, table), new Planner.Conditions(states.up(), lost));
+        var plan = Planner.plan(
+                due(topology, table), new Planner.Conditions(live.states().up(), lost));
         var message = RebalanceResponse.newBuilder().setEpoch(topology.epoch().value());
         plan.moves().stream()
                 .filter(move -> wanted.test(move.partition()))
@@ -193,7 +192,8 @@ record ReplicaService(
     private static Topology due(Topology topology, Optional<String> table) {
         Map<TableInfo, List<PartitionInfo>> tables = new HashMap<>();
         for (TableInfo info : topology.tables()) {
-            boolean due = table.isEmpty() || table.get().equals(info.name());
+            boolean due =
+                    !info.protectedSystem() && (table.isEmpty() || table.get().equals(info.name()));
             tables.put(info.withBalanceDue(due), topology.partitionsOf(info.name()));
         }
         var moves = topology.moves();
@@ -215,7 +215,7 @@ record ReplicaService(
         NodeId from = node("from", request.getFrom());
         NodeId to = node("to", request.getTo());
         if (from.equals(to)) {
-            throw AdminChecks.problem(
+            throw Problem.inField(
                     ErrorReason.ALREADY_A_REPLICA,
                     "to",
                     "node " + from + " is both the source and the target; name another target");
@@ -299,7 +299,7 @@ record ReplicaService(
 
     CompletionStage<ChangeResponse> cancelMigration(CancelMigrationRequest request, Call call) {
         if (request.getId() <= 0) {
-            throw AdminChecks.problem(
+            throw Problem.inField(
                     ErrorReason.MOVE_NOT_FOUND,
                     "id",
                     "there is no migration " + Long.toUnsignedString(request.getId())
@@ -327,8 +327,8 @@ record ReplicaService(
             return recover(request, survivors, call);
         }
         PartitionInfo partition = AdminChecks.partition(view.current(), request.getTable(), request.getPartition());
-        return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(told -> {
-            NodeId best = bestSurvivor(partition, told)
+        return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(reports -> {
+            NodeId best = bestSurvivor(partition, reports)
                     .orElseThrow(() -> Problem.of(
                             ErrorReason.NODE_NOT_UP,
                             "none of the nodes that hold a readable replica of this partition answers"));
@@ -348,11 +348,11 @@ record ReplicaService(
      *
      * @return empty if no usable replica has answered
      */
-    private static Optional<NodeId> bestSurvivor(PartitionInfo partition, LiveState.Told told) {
+    private static Optional<NodeId> bestSurvivor(PartitionInfo partition, LiveState.Reports reports) {
         Comparator<Map.Entry<ReplicaInfo, ReplicaReport>> byLog =
                 Comparator.comparingLong(one -> one.getValue().lastTerm());
         return partition.replicas().stream()
-                .flatMap(replica -> told
+                .flatMap(replica -> reports
                         .replica(partition.id(), replica.node())
                         .filter(report -> !report.failed())
                         .map(report -> Map.entry(replica, report))

@@ -1,13 +1,14 @@
 package io.aitta.admin;
 
 import io.aitta.config.LimitSettings;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.TableOptions.Consistency;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.gateway.Call;
 import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.gateway.TableNames;
 import io.aitta.gateway.TopologySource;
-import io.aitta.orchestrator.Order;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
 import io.aitta.proto.v1.ChangeResponse;
@@ -36,18 +37,18 @@ import java.util.concurrent.CompletionStage;
  * Lists and describes tables from the topology that this node knows, and sends requested changes to the orchestrator.
  * Thread-safe.
  */
-record TableService(Orders orders, TopologySource messages, LimitSettings limits) {
+record TableService(OrderSender orders, TopologySource messages, LimitSettings limits) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
         changeable(request.getName());
         if (request.hasPartitions() && outside(request.getPartitions(), TopologyState.MAX_PARTITIONS)) {
-            throw AdminChecks.problem(
+            throw Problem.inField(
                     ErrorReason.BAD_PARTITIONS,
                     "partitions",
                     Integer.toUnsignedString(request.getPartitions())
                             + " partitions: a table has 1 to 4,096; leave it out for the cluster's default");
         }
         if (request.hasReplicas() && outside(request.getReplicas(), TopologyState.MAX_REPLICAS)) {
-            throw AdminChecks.problem(
+            throw Problem.inField(
                     ErrorReason.BAD_REPLICAS,
                     "replicas",
                     Integer.toUnsignedString(request.getReplicas())
@@ -72,8 +73,7 @@ record TableService(Orders orders, TopologySource messages, LimitSettings limits
         changeable(request.getName());
         var options = request.getOptions();
         if (options.equals(TableOptions.getDefaultInstance())) {
-            throw AdminChecks.problem(
-                    ErrorReason.BAD_OPTION,
+            throw AdminChecks.badOption(
                     "options",
                     "nothing to alter; give default_time_to_live_millis, default_read_consistency or"
                             + " max_value_bytes");
@@ -140,7 +140,7 @@ record TableService(Orders orders, TopologySource messages, LimitSettings limits
                         DropTableResponse.newBuilder().setEpoch(done.epoch()).build());
     }
 
-    CompletionStage<ListTablesResponse> listTables(ListTablesRequest request, Call call) {
+    CompletionStage<ListTablesResponse> listTables(ListTablesRequest request) {
         Topology now = messages.current();
         return CompletableFuture.completedFuture(ListTablesResponse.newBuilder()
                 .setEpoch(now.getEpoch())
@@ -148,7 +148,7 @@ record TableService(Orders orders, TopologySource messages, LimitSettings limits
                 .build());
     }
 
-    CompletionStage<DescribeTableResponse> describeTable(DescribeTableRequest request, Call call) {
+    CompletionStage<DescribeTableResponse> describeTable(DescribeTableRequest request) {
         Topology now = messages.current();
         return CompletableFuture.completedFuture(DescribeTableResponse.newBuilder()
                 .setEpoch(now.getEpoch())

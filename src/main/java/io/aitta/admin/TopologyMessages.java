@@ -1,7 +1,6 @@
 package io.aitta.admin;
 
 import io.aitta.core.topology.NodeInfo;
-import io.aitta.core.topology.RemovedNode;
 import io.aitta.core.topology.Topology;
 import io.aitta.gateway.TopologySource;
 import io.aitta.orchestrator.NodeStates;
@@ -11,7 +10,6 @@ import io.aitta.proto.v1.NodeState;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
@@ -20,9 +18,6 @@ import java.util.function.Consumer;
  * Keeps the topology as a message of the API, and renews it when the topology or a node's state changes. Thread-safe.
  */
 public final class TopologyMessages implements TopologySource, AutoCloseable {
-    /** The maximum number of removed nodes in an answer. */
-    private static final int REMOVED_SHOWN = 10;
-
     private final TopologyView view;
     private final NodeStates states;
     private final List<AutoCloseable> subscriptions = new ArrayList<>();
@@ -41,25 +36,6 @@ public final class TopologyMessages implements TopologySource, AutoCloseable {
     @Override
     public io.aitta.proto.v1.Topology current() {
         return current;
-    }
-
-    @Override
-    public List<Node> removedNodes(io.aitta.proto.v1.Topology now) {
-        // The topology lists removed data directories. Several of them may have had the same node id, and a present
-        // node may have it too.
-        var removed = new LinkedHashSet<String>();
-        for (RemovedNode node : view.current().removed()) {
-            removed.remove(node.id().value());
-            removed.add(node.id().value());
-        }
-        now.getNodesList().forEach(node -> removed.remove(node.getId()));
-        return removed.stream()
-                .skip(Math.max(0, removed.size() - REMOVED_SHOWN))
-                .map(id -> Node.newBuilder()
-                        .setId(id)
-                        .setState(NodeState.NODE_REMOVED)
-                        .build())
-                .toList();
     }
 
     @Override
@@ -99,12 +75,11 @@ public final class TopologyMessages implements TopologySource, AutoCloseable {
         for (var member : states.members()) {
             boolean isNew = topology.node(member.node()).isEmpty() && !removed.contains(member.node());
             if (isNew && member.state() == NodeStates.NodeState.UP) {
-                String address = member.address();
                 joining.put(
                         member.node().value(),
                         Node.newBuilder()
                                 .setId(member.node().value())
-                                .setClusterEndpoint(address.substring(address.indexOf('@') + 1))
+                                .setClusterEndpoint(member.endpoint())
                                 .setState(NodeState.NODE_JOINING)
                                 .build());
             }

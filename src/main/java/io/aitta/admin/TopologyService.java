@@ -3,8 +3,6 @@ package io.aitta.admin;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.EpochChange;
 import io.aitta.core.topology.Topology;
-import io.aitta.gateway.Call;
-import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.TopologySource;
 import io.aitta.orchestrator.OrchestratorClient.PastAnswer;
 import io.aitta.proto.v1.DiffTopologyRequest;
@@ -30,9 +28,9 @@ record TopologyService(
         Function<Epoch, CompletionStage<PastAnswer<Topology>>> past,
         BiFunction<Epoch, Epoch, CompletionStage<PastAnswer<List<EpochChange>>>> history) {
     /** The maximum number of epochs whose changes are listed one by one. */
-    private static final int EPOCHS_TOLD = 1_000;
+    private static final int MAX_EPOCHS_LISTED = 1_000;
 
-    CompletionStage<io.aitta.proto.v1.Topology> getTopology(GetTopologyRequest request, Call call) {
+    CompletionStage<io.aitta.proto.v1.Topology> getTopology(GetTopologyRequest request) {
         var now = messages.current();
         if (!request.hasEpoch() || request.getEpoch() == now.getEpoch()) {
             return CompletableFuture.completedFuture(now);
@@ -41,7 +39,7 @@ record TopologyService(
         return at(request.getEpoch()).thenApply(topology -> encode(new TopologyEncoder(), topology));
     }
 
-    CompletionStage<DiffTopologyResponse> diffTopology(DiffTopologyRequest request, Call call) {
+    CompletionStage<DiffTopologyResponse> diffTopology(DiffTopologyRequest request) {
         var now = messages.current();
         long from = request.getFromEpoch();
         long asked = request.hasToEpoch() ? request.getToEpoch() : now.getEpoch();
@@ -54,8 +52,8 @@ record TopologyService(
         // This node may be behind the epoch that the client has seen elsewhere.
         long to = Math.max(from, asked);
         return at(from).thenCombine(at(to), TopologyService::between)
-                .thenCompose(changes -> history.apply(new Epoch(Math.max(from, to - EPOCHS_TOLD)), new Epoch(to))
-                        .thenApply(told -> with(changes, found(told))));
+                .thenCompose(changes -> history.apply(new Epoch(Math.max(from, to - MAX_EPOCHS_LISTED)), new Epoch(to))
+                        .thenApply(epochs -> with(changes, found(epochs))));
     }
 
     private CompletionStage<Topology> at(long epoch) {
@@ -64,9 +62,7 @@ record TopologyService(
 
     private static <T> T found(PastAnswer<T> answer) {
         if (answer instanceof PastAnswer.Refused<T> refused) {
-            String reason =
-                    refused.reason().equals("META_UNAVAILABLE") ? ErrorReason.NO_QUORUM.name() : refused.reason();
-            throw Orders.refused(reason, refused.message());
+            throw OrderSender.refused(refused.reason(), refused.message());
         }
         return ((PastAnswer.Found<T>) answer).past();
     }
@@ -89,7 +85,7 @@ record TopologyService(
             message.addHistory(TopologyHistory.newBuilder()
                     .setEpoch(change.epoch().value())
                     .setWallTimeMillis(change.wallTimeMillis())
-                    .addAllChanges(EventWords.of(change)));
+                    .addAllChanges(EventDescriptions.of(change)));
         }
         return message.build();
     }

@@ -1,6 +1,5 @@
 package io.aitta.admin;
 
-import io.aitta.gateway.Call;
 import io.aitta.gateway.TopologySource;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.WatchTopologyRequest;
@@ -29,7 +28,7 @@ final class TopologyWatch {
         this.topology = topology;
     }
 
-    Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request, Call call) {
+    Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request) {
         return Source.<Topology>queue(1, OverflowStrategy.dropHead())
                 .mapMaterializedValue(this::feed)
                 .statefulMapConcat(changesAbove(request.getKnownEpoch(), request.getDifferences()));

@@ -1,6 +1,7 @@
 package io.aitta.backup;
 
 import io.aitta.backup.BackupDirectory.Begun;
+import io.aitta.backup.Chain.Link;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.client.AittaException;
@@ -11,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Clock;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
@@ -46,8 +46,6 @@ public final class BackupCreate {
         public static final Options DEFAULT = new Options(Optional.empty(), false, false);
     }
 
-    private record Task(Table table, int partition) {}
-
     private final BackupDirectory directory;
     private final BackupSource source;
     private final Options options;
@@ -56,35 +54,35 @@ public final class BackupCreate {
     private final PartitionCopy copies;
 
     /**
-     * @param told receives the progress, from any thread but never from two at the same time
-     * @param troubles receives a sentence about each problem after which the backup continues; called in the same way
+     * @param listener receives the progress, from any thread but never from two at the same time
+     * @param warnings receives a sentence about each problem after which the backup continues; called in the same way
      */
     public BackupCreate(
             BackupDirectory directory,
             BackupSource source,
             Options options,
-            Consumer<BackupProgress.State> told,
-            Consumer<String> troubles) {
-        this(directory, source, options, told, troubles, Clock.systemUTC(), PartitionCopy.Patience.NORMAL);
+            Consumer<BackupProgress.State> listener,
+            Consumer<String> warnings) {
+        this(directory, source, options, listener, warnings, Clock.systemUTC(), PartitionCopy.Patience.NORMAL);
     }
 
     BackupCreate(
             BackupDirectory directory,
             BackupSource source,
             Options options,
-            Consumer<BackupProgress.State> told,
-            Consumer<String> troubles,
+            Consumer<BackupProgress.State> listener,
+            Consumer<String> warnings,
             Clock clock,
             PartitionCopy.Patience patience) {
         this.directory = directory;
         this.source = source;
         this.options = options;
         this.clock = clock;
-        this.progress = new BackupProgress(told, troubles);
+        this.progress = new BackupProgress(listener, warnings);
         this.copies = new PartitionCopy(source, patience, progress);
     }
 
-    /** Stops the backup soon. {@link #run} then throws, and the backup can be resumed later. May be called from any thread. */
+    /** Stops the backup soon. {@link #run} then throws, and the backup can be resumed. Any thread may call this. */
     public void stop() {
         copies.stop();
     }
@@ -103,8 +101,8 @@ public final class BackupCreate {
             }
             var begun = begin();
             if (interrupted.isPresent()) {
-                // This comes first, because the interrupted backup may be what fills the disk.
-                progress.trouble(
+                // The interrupted backup is deleted before the new one starts, because it may fill the disk.
+                progress.warn(
                         "'" + interrupted.get() + "' is an unfinished backup; it is deleted, and a new one starts");
                 BackupDirectory.discard(interrupted.get());
             }
@@ -113,7 +111,7 @@ public final class BackupCreate {
     }
 
     private Begun begin() {
-        // This comes first, so that all writes acknowledged until now are in the backup.
+        // The time is taken before anything is read, so that the backup has all writes acknowledged until then.
         long started = clock.millis();
         var topology = source.topology();
         var tables = topology.getTablesList().stream()
@@ -136,7 +134,7 @@ public final class BackupCreate {
 
     private Manifest copy(Path partial, Begun begun) throws IOException {
         int number = BackupDirectory.numberOf(partial);
-        var earlier = begun.full() ? List.<Manifest>of() : directory.manifests();
+        var earlier = new Chain(begun.full() ? List.of() : directory.manifests());
         var tables = present(begun);
         progress.begin(tables.stream().mapToInt(Table::getPartitions).sum());
         var copied = new ArrayList<TableBackup>();
@@ -148,8 +146,7 @@ public final class BackupCreate {
         try {
             var results = new ArrayDeque<Future<PartitionFile>>();
             tables.forEach(table -> IntStream.range(0, table.getPartitions())
-                    .forEach(partition ->
-                            results.add(pool.submit(() -> file(partial, new Task(table, partition), earlier)))));
+                    .forEach(partition -> results.add(pool.submit(() -> file(partial, table, partition, earlier)))));
             for (Table table : tables) {
                 var files = new ArrayList<PartitionFile>();
                 while (files.size() < table.getPartitions()) {
@@ -184,37 +181,19 @@ public final class BackupCreate {
     }
 
     /** Returns the file that an interrupted backup has completed, or reads the partition now. */
-    private PartitionFile file(Path partial, Task task, List<Manifest> earlier) throws IOException {
-        Table table = task.table();
-        Path file = partial.resolve(Manifest.fileName(table.getName(), table.getCreatedEpoch(), task.partition()));
+    private PartitionFile file(Path partial, Table table, int partition, Chain earlier) throws IOException {
+        Path file = partial.resolve(Manifest.fileName(table.getName(), table.getCreatedEpoch(), partition));
+        Optional<Link> base = earlier.newest(table.getName(), table.getCreatedEpoch(), partition);
         if (Files.exists(file)) {
             try (var reader = new PieceReader(file)) {
-                return progress.partition(reader.summary(afterIndex -> baseOf(earlier, task, afterIndex)));
+                return progress.partition(reader.summary(afterIndex -> base.filter(
+                                link -> link.file().index() == afterIndex)
+                        .orElseThrow(() -> new BackupException("the earlier backup that this one needs is missing;"
+                                + " leave out --resume to start a new backup"))
+                        .number()));
             }
         }
-        var base = earlier.stream()
-                .filter(manifest -> fileOf(manifest, task).isPresent())
-                .max(Comparator.comparingInt(Manifest::number));
-        var after = base.flatMap(manifest -> fileOf(manifest, task)).map(of -> of.position(table.getCreatedEpoch()));
-        return progress.partition(copies.copy(
-                table, task.partition(), after, base.map(Manifest::number).orElse(0), file));
-    }
-
-    private static Optional<PartitionFile> fileOf(Manifest manifest, Task task) {
-        return manifest.table(task.table().getName(), task.table().getCreatedEpoch())
-                .map(table -> table.files().get(task.partition()));
-    }
-
-    /** Returns the backup that ends where the changes of a file begin. */
-    private static int baseOf(List<Manifest> earlier, Task task, long afterIndex) {
-        return earlier.stream()
-                .filter(manifest -> fileOf(manifest, task)
-                        .filter(file -> file.index() == afterIndex)
-                        .isPresent())
-                .mapToInt(Manifest::number)
-                .max()
-                .orElseThrow(() -> new BackupException(
-                        "the earlier backup that this one needs is missing; leave out --resume to start a new backup"));
+        return progress.partition(copies.copy(table, partition, base, file));
     }
 
     /** Waits until no thread writes any more, because the directory is unlocked next. */

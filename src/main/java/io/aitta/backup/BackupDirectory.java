@@ -1,19 +1,16 @@
 package io.aitta.backup;
 
 import io.aitta.backup.BackupException.Damaged;
-import io.aitta.backup.Manifest.PartitionFile;
+import io.aitta.backup.Chain.Link;
 import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.config.DataDirectory;
-import io.aitta.transfer.Sidecar;
+import io.aitta.config.DurableFile;
+import io.aitta.config.FileLocks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -32,22 +29,16 @@ import java.util.regex.Pattern;
  *   000002.partial/begun.json        a backup in progress, or interrupted
  * </pre>
  */
-public final class BackupDirectory {
+public record BackupDirectory(Path root) {
     private static final Pattern NUMBER = Pattern.compile("\\d{6}");
     private static final String MANIFEST = "manifest.json";
     private static final String BEGUN = "begun.json";
 
-    /** A backup in progress. This is what is needed to resume it; the tables have no files yet. */
+    /** The data with which an interrupted backup can be resumed. The tables have no files yet. */
     record Begun(String clusterId, long startedMillis, boolean full, List<TableBackup> tables) {}
 
-    private final Path root;
-
-    public BackupDirectory(Path root) {
-        this.root = root.toAbsolutePath().normalize();
-    }
-
-    public Path root() {
-        return root;
+    public BackupDirectory {
+        root = root.toAbsolutePath().normalize();
     }
 
     /** Returns the numbers of all complete backups, in ascending order. */
@@ -83,8 +74,10 @@ public final class BackupDirectory {
         return manifests;
     }
 
-    Path file(int number, TableBackup table, PartitionFile file) {
-        return path(number).resolve(Manifest.fileName(table.name(), table.epoch(), file.partition()));
+    Path file(Link link) {
+        return path(link.number())
+                .resolve(Manifest.fileName(
+                        link.table().name(), link.table().epoch(), link.file().partition()));
     }
 
     /** Returns the directory of an interrupted backup; empty if there is none. */
@@ -114,7 +107,7 @@ public final class BackupDirectory {
         Path partial = root.resolve(name(number) + ".partial");
         Files.createDirectory(partial, DataDirectory.OF_OWNER);
         SealedJson.write(partial.resolve(BEGUN), begun);
-        Sidecar.force(root);
+        DurableFile.forceNames(root);
         return partial;
     }
 
@@ -126,9 +119,8 @@ public final class BackupDirectory {
     void complete(Path partial, Manifest manifest) throws IOException {
         SealedJson.write(partial.resolve(MANIFEST), manifest);
         Path whole = path(manifest.number());
-        Files.move(partial, whole, StandardCopyOption.ATOMIC_MOVE);
+        DurableFile.rename(partial, whole);
         Files.deleteIfExists(whole.resolve(BEGUN));
-        Sidecar.force(root);
     }
 
     /** Deletes a directory with everything in it. */
@@ -149,21 +141,10 @@ public final class BackupDirectory {
      */
     FileChannel lock() throws IOException {
         Files.createDirectories(root, DataDirectory.OF_OWNER);
-        var channel = FileChannel.open(root.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        FileLock lock = null;
-        try {
-            lock = channel.tryLock();
-        } catch (OverlappingFileLockException ours) {
-            // This process holds the lock itself; reported below.
-        } finally {
-            if (lock == null) {
-                channel.close();
-            }
-        }
-        if (lock == null) {
-            throw new BackupException("another backup is being made in '" + root + "'; wait for its end");
-        }
-        return channel;
+        return FileLocks.lock(
+                root.resolve("lock"),
+                byThisProcess ->
+                        new BackupException("another backup is being made in '" + root + "'; wait for its end"));
     }
 
     private Path path(int number) {

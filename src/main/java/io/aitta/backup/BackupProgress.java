@@ -8,40 +8,40 @@ public final class BackupProgress {
     /** @param events the keys and changes that were read, including those of failed attempts */
     public record State(int partitionsDone, int partitions, long events, long bytes) {}
 
-    private final Consumer<State> told;
-    private final Consumer<String> troubles;
+    private final Consumer<State> listener;
+    private final Consumer<String> warnings;
     private int partitions;
     private int done;
     private long events;
     private long bytes;
 
-    BackupProgress(Consumer<State> told, Consumer<String> troubles) {
-        this.told = told;
-        this.troubles = troubles;
+    BackupProgress(Consumer<State> listener, Consumer<String> warnings) {
+        this.listener = listener;
+        this.warnings = warnings;
     }
 
     synchronized void begin(int ofPartitions) {
         partitions = ofPartitions;
-        tell();
+        inform();
     }
 
     synchronized void read(long moreEvents, long moreBytes) {
         events += moreEvents;
         bytes += moreBytes;
-        tell();
+        inform();
     }
 
     synchronized PartitionFile partition(PartitionFile file) {
         done++;
-        tell();
+        inform();
         return file;
     }
 
-    synchronized void trouble(String sentence) {
-        troubles.accept(sentence);
+    synchronized void warn(String sentence) {
+        warnings.accept(sentence);
     }
 
-    private void tell() {
-        told.accept(new State(done, partitions, events, bytes));
+    private void inform() {
+        listener.accept(new State(done, partitions, events, bytes));
     }
 }

@@ -14,7 +14,6 @@ import java.util.concurrent.TimeUnit;
 
 /** The cluster that is backed up. Thread-safe; throws {@link AittaException}. */
 public interface BackupSource {
-    /** Returns the current topology. */
     Topology topology();
 
     /**

@@ -1,12 +1,13 @@
 package io.aitta.backup;
 
+import io.aitta.backup.Chain.Link;
 import io.aitta.backup.Manifest.TableBackup;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Verifies backups: the checksums of all files, and whether the earlier backups that they need exist. Used by one thread. */
+/** Verifies the checksums of all backups, and that the earlier backups that they need exist. Used by one thread. */
 public final class BackupVerify {
     /**
      * The result of the check.
@@ -16,15 +17,15 @@ public final class BackupVerify {
     public record Report(int backups, int files, long bytes, List<String> problems) {}
 
     private final BackupDirectory directory;
-    private final Consumer<Long> told;
+    private final Consumer<Long> listener;
     private final List<String> problems = new ArrayList<>();
     private int files;
     private long bytes;
 
-    /** @param told receives the number of verified bytes after each file */
-    public BackupVerify(BackupDirectory directory, Consumer<Long> told) {
+    /** @param listener receives the number of verified bytes after each file */
+    public BackupVerify(BackupDirectory directory, Consumer<Long> listener) {
         this.directory = directory;
-        this.told = told;
+        this.listener = listener;
     }
 
     /**
@@ -58,19 +59,20 @@ public final class BackupVerify {
             return;
         }
         for (var file : table.files()) {
+            var link = new Link(manifest.number(), table, file);
             try {
-                PieceReader.verify(directory.file(manifest.number(), table, file), table, file);
+                PieceReader.verify(directory.file(link), link);
             } catch (BackupException.Damaged damaged) {
                 problems.add(damaged.getMessage());
             }
             try {
-                chain.of(manifest, table, file.partition());
+                chain.of(link);
             } catch (BackupException.Damaged missing) {
                 problems.add(missing.getMessage());
             }
             files++;
             bytes += file.bytes();
-            told.accept(bytes);
+            listener.accept(bytes);
         }
     }
 }

@@ -8,32 +8,30 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
-/** Finds the files that together hold a partition: one with all data, then those with later changes. Immutable. */
-final class Chain {
+/**
+ * Finds the files that together hold a partition: one with all data, then those with later changes.
+ *
+ * @param manifests those of all backups in a directory, by ascending number
+ */
+record Chain(List<Manifest> manifests) {
     /** A file, and the backup that it belongs to. */
     record Link(int number, TableBackup table, PartitionFile file) {}
 
-    private final List<Manifest> manifests;
-
-    /** @param manifests those of all backups in a directory, by ascending number */
-    Chain(List<Manifest> manifests) {
-        this.manifests = List.copyOf(manifests);
+    Chain {
+        manifests = List.copyOf(manifests);
     }
 
     /**
-     * Returns the files of a partition in the order in which they must be applied. The first one has all data.
+     * Returns a file and those that it continues, in the order in which they must be applied. The first one has all data.
      *
      * @throws Damaged if a file is missing
      */
-    List<Link> of(Manifest manifest, TableBackup table, int partition) {
-        return of(new Link(manifest.number(), table, table.files().get(partition)));
-    }
-
-    private List<Link> of(Link last) {
+    List<Link> of(Link last) {
         var links = new ArrayList<>(List.of(last));
         var link = last;
-        while (!link.file().whole()) {
+        while (!link.file().holdsAllData()) {
             link = before(link);
             links.add(link);
         }
@@ -43,11 +41,10 @@ final class Chain {
 
     /** Returns the file to which the changes of a link must be applied. */
     private Link before(Link link) {
-        return manifests.stream()
-                .filter(manifest -> manifest.number() == link.file().base())
+        return files(link.table().name(), link.table().epoch(), link.file().partition())
+                .filter(before -> before.number() == link.file().base()
+                        && before.file().index() == link.file().afterIndex())
                 .findFirst()
-                .flatMap(manifest -> in(manifest, link))
-                .filter(before -> before.file().index() == link.file().afterIndex())
                 .orElseThrow(() -> new Damaged(name(link) + " of backup " + link.number() + " needs the data of backup "
                         + link.file().base() + ", which is missing or was replaced"));
     }
@@ -59,11 +56,13 @@ final class Chain {
      * @throws BackupException if the backups do not have this state
      */
     List<Link> until(Manifest manifest, TableBackup table, int partition, long untilMillis) {
-        var links = of(manifest, table, partition);
+        var links = of(new Link(manifest.number(), table, table.files().get(partition)));
         while (links.get(0).file().timestampMillis() > untilMillis) {
             // The file with all data is too new, and so are the changes after it. An older one is needed.
             Link tooNew = links.get(0);
-            Link older = newestBefore(tooNew)
+            Link older = files(table.name(), table.epoch(), partition)
+                    .filter(link -> link.number() < tooNew.number())
+                    .reduce((one, newer) -> newer)
                     .orElseThrow(() -> new BackupException(name(tooNew) + ": the oldest backup is of "
                             + Instant.ofEpochMilli(tooNew.file().timestampMillis()) + ", which is after "
                             + Instant.ofEpochMilli(untilMillis)));
@@ -92,17 +91,23 @@ final class Chain {
                         + Instant.ofEpochMilli(untilMillis) + " is later"));
     }
 
-    private Optional<Link> newestBefore(Link link) {
-        return manifests.stream()
-                .filter(manifest -> manifest.number() < link.number())
-                .flatMap(manifest -> in(manifest, link).stream())
-                .reduce((older, newer) -> newer);
+    /**
+     * Returns the newest file of a partition; empty if no backup has the partition.
+     *
+     * @param epoch the epoch in which the table was created
+     */
+    Optional<Link> newest(String table, long epoch, int partition) {
+        return files(table, epoch, partition).reduce((one, newer) -> newer);
     }
 
-    private static Optional<Link> in(Manifest manifest, Link link) {
-        return manifest.table(link.table().name(), link.table().epoch())
-                .map(table -> new Link(
-                        manifest.number(), table, table.files().get(link.file().partition())));
+    /** Returns the files of a partition in all backups, the oldest first. */
+    private Stream<Link> files(String name, long epoch, int partition) {
+        return manifests.stream()
+                .flatMap(manifest -> manifest
+                        .table(name, epoch)
+                        .map(table ->
+                                new Link(manifest.number(), table, table.files().get(partition)))
+                        .stream());
     }
 
     private static String name(Link link) {
@@ -115,6 +120,6 @@ final class Chain {
      * time.
      */
     static boolean isWithin(Link link, long eventMillis, long untilMillis) {
-        return link.file().whole() || eventMillis <= untilMillis;
+        return link.file().holdsAllData() || eventMillis <= untilMillis;
     }
 }

@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
  * @param number from 1
  * @param clusterId the cluster that was backed up
  * @param startedMillis when the backup began, in milliseconds since 1970, by the clock of the machine that made it. The backup
- *     has all writes that were acknowledged before
+ *     has all writes that were acknowledged before that time
  * @param completedMillis when the backup was complete, by the same clock
  */
 public record Manifest(
@@ -37,8 +37,8 @@ public record Manifest(
     }
 
     /** Whether the backup can be restored without earlier ones. */
-    public boolean whole() {
-        return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::whole);
+    public boolean holdsAllData() {
+        return tables.stream().flatMap(table -> table.files().stream()).allMatch(PartitionFile::holdsAllData);
     }
 
     /** Returns the table that was created in this epoch; empty if the backup does not have it. */
@@ -68,6 +68,12 @@ public record Manifest(
                     table.getReplicas(),
                     Options.of(table.getOptions()),
                     files);
+        }
+
+        /** The same table without a limit of its own for values. */
+        TableBackup withoutMaxValueBytes() {
+            var unlimited = new Options(options.defaultTimeToLiveMillis(), options.defaultReadConsistency(), 0);
+            return new TableBackup(name, epoch, partitions, replicas, unlimited, files);
         }
 
         public long bytes() {
@@ -148,7 +154,7 @@ public record Manifest(
         }
 
         /** Whether the file has all data of the partition, not only changes. */
-        public boolean whole() {
+        public boolean holdsAllData() {
             return base == 0;
         }
 

@@ -1,5 +1,6 @@
 package io.aitta.backup;
 
+import io.aitta.backup.Chain.Link;
 import io.aitta.backup.Manifest.PartitionFile;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Refused;
@@ -15,7 +16,9 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/** Copies partitions into files. If reading fails, it starts again from the beginning as long as this may help. Thread-safe. */
+/**
+ * Copies partitions into files. If reading fails, it starts again from the beginning while this may help. Thread-safe.
+ */
 final class PartitionCopy {
     /**
      * @param silence the time after which a node that sends nothing is given up
@@ -27,7 +30,7 @@ final class PartitionCopy {
                 new Patience(Duration.ofSeconds(10), Duration.ofMinutes(2), Duration.ofMillis(100));
     }
 
-    private static final Duration LONGEST_PAUSE = Duration.ofSeconds(2);
+    private static final long LONGEST_PAUSE_MILLIS = 2_000;
     /** Reasons of refusals after which a new attempt can succeed. */
     private static final Set<String> AGAIN = Set.of("SCAN_EXPIRED", "TOKEN_EXPIRED");
     /** The maximum number of attempts to read a partition. */
@@ -48,31 +51,28 @@ final class PartitionCopy {
         stopped.countDown();
     }
 
-    /** @param base the number of the backup that ends at {@code after}; 0 if that is empty */
-    PartitionFile copy(Table table, int partition, Optional<BackupPosition> after, int base, Path file)
-            throws IOException {
-        long lastPieceNanos = System.nanoTime();
-        Duration pause = patience.firstPause();
+    /** @param base only the changes since this file are copied, if the cluster still has them; empty: all data */
+    PartitionFile copy(Table table, int partition, Optional<Link> base, Path file) throws IOException {
+        var after = base.map(link -> link.file().position(table.getCreatedEpoch()));
+        var attempts = new Attempts();
         for (int tries = 1; ; tries++) {
-            var attempt = new Attempt();
             try {
-                return attempt.run(table, partition, after, base, file);
+                return attempts.run(
+                        table, partition, after, base.map(Link::number).orElse(0), file);
             } catch (AittaException failure) {
                 if (stopped.getCount() == 0) {
                     throw stopped();
                 }
-                lastPieceNanos = attempt.pieces > 0 ? attempt.lastPieceNanos : lastPieceNanos;
-                boolean late =
-                        System.nanoTime() - lastPieceNanos >= patience.giveUp().toNanos();
+                boolean late = System.nanoTime() - attempts.lastPieceNanos
+                        >= patience.giveUp().toNanos();
                 if (!mayHelp(failure) || late || tries >= MAX_TRIES) {
                     throw failure;
                 }
-                progress.trouble("partition " + partition + " of table '" + table.getName() + "' is read again: "
+                progress.warn("partition " + partition + " of table '" + table.getName() + "' is read again: "
                         + failure.getMessage() + " (" + failure.reason() + ")");
-                pause = attempt.pieces > 0 ? patience.firstPause() : pause;
             }
-            pause(pause);
-            pause = pause.multipliedBy(2).compareTo(LONGEST_PAUSE) > 0 ? LONGEST_PAUSE : pause.multipliedBy(2);
+            pause(attempts.pauseMillis);
+            attempts.pauseMillis = Math.min(LONGEST_PAUSE_MILLIS, attempts.pauseMillis * 2);
         }
     }
 
@@ -82,9 +82,9 @@ final class PartitionCopy {
                 || AGAIN.contains(refused.reason());
     }
 
-    private void pause(Duration time) {
+    private void pause(long millis) {
         try {
-            if (stopped.await(time.toMillis(), TimeUnit.MILLISECONDS)) {
+            if (stopped.await(millis, TimeUnit.MILLISECONDS)) {
                 throw stopped();
             }
         } catch (InterruptedException e) {
@@ -97,10 +97,10 @@ final class PartitionCopy {
         return new BackupException("the backup was stopped; --resume continues it");
     }
 
-    /** One attempt to read a partition. */
-    private final class Attempt {
-        private long lastPieceNanos;
-        private long pieces;
+    /** The attempts to read a partition. Each piece that arrives resets the time limit and the pauses. */
+    private final class Attempts {
+        private long lastPieceNanos = System.nanoTime();
+        private long pauseMillis = patience.firstPause().toMillis();
 
         PartitionFile run(Table table, int partition, Optional<BackupPosition> after, int base, Path file)
                 throws IOException {
@@ -110,7 +110,7 @@ final class PartitionCopy {
                 while (true) {
                     BackupPiece piece = reading.next(patience.silence());
                     lastPieceNanos = System.nanoTime();
-                    pieces++;
+                    pauseMillis = patience.firstPause().toMillis();
                     if (stopped.getCount() == 0) {
                         throw stopped();
                     }

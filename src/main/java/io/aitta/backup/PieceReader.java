@@ -2,8 +2,8 @@ package io.aitta.backup;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.backup.BackupException.Damaged;
+import io.aitta.backup.Chain.Link;
 import io.aitta.backup.Manifest.PartitionFile;
-import io.aitta.backup.Manifest.TableBackup;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPiece;
@@ -61,11 +61,12 @@ final class PieceReader implements AutoCloseable {
     }
 
     /** @throws Damaged if the file belongs to another partition or backup */
-    static PieceReader open(Path file, TableBackup table, PartitionFile expected) throws IOException {
+    static PieceReader open(Path file, Link link) throws IOException {
         var reader = new PieceReader(file);
-        boolean ours = reader.begin.getTableEpoch() == table.epoch()
+        PartitionFile expected = link.file();
+        boolean ours = reader.begin.getTableEpoch() == link.table().epoch()
                 && reader.begin.getPartition() == expected.partition()
-                && reader.begin.getWhole() == expected.whole()
+                && reader.begin.getWhole() == expected.holdsAllData()
                 && reader.begin.getAfterIndex() == expected.afterIndex();
         if (!ours) {
             reader.close();
@@ -75,11 +76,12 @@ final class PieceReader implements AutoCloseable {
     }
 
     /** @throws Damaged if the file does not match the manifest */
-    static void verify(Path file, TableBackup table, PartitionFile expected) throws IOException {
-        try (var reader = open(file, table, expected)) {
-            var found = reader.summary(afterIndex -> expected.base());
-            if (!found.equals(expected)) {
-                throw new Damaged("'" + file + "' does not match the manifest: " + found + " instead of " + expected);
+    static void verify(Path file, Link link) throws IOException {
+        try (var reader = open(file, link)) {
+            var found = reader.summary(afterIndex -> link.file().base());
+            if (!found.equals(link.file())) {
+                throw new Damaged(
+                        "'" + file + "' does not match the manifest: " + found + " instead of " + link.file());
             }
         }
     }

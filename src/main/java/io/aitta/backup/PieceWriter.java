@@ -1,17 +1,16 @@
 package io.aitta.backup;
 
 import io.aitta.backup.Manifest.PartitionFile;
+import io.aitta.config.DurableFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPiece;
-import io.aitta.transfer.Sidecar;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 
@@ -70,8 +69,7 @@ final class PieceWriter implements AutoCloseable {
     PartitionFile finish(BackupBegin begin, int base, BackupEnd end) throws IOException {
         out.force(true);
         out.close();
-        Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        Sidecar.force(file.getParent());
+        DurableFile.rename(part, file);
         return PartitionFile.of(begin, base, end, bytes, whole);
     }
 

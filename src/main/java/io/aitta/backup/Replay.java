@@ -14,23 +14,17 @@ import org.rocksdb.RocksDBException;
 /**
  * Computes the rows of a partition from a file with all data and files with later changes. If there are changes, it uses a
  * temporary database on the local disk, and so needs little memory. Used by one thread.
+ *
+ * @param untilMillis later changes are left out; in milliseconds since 1970
  */
-final class Replay {
+record Replay(BackupDirectory directory, long untilMillis) {
     /** Receives the rows of a partition: first the fields of hashes, then the keys. */
     @FunctionalInterface
     interface Rows {
         void row(Event row) throws IOException;
     }
 
-    private final BackupDirectory directory;
-    private final long untilMillis;
-
-    Replay(BackupDirectory directory, long untilMillis) {
-        this.directory = directory;
-        this.untilMillis = untilMillis;
-    }
-
-    /** @param scratch a directory for the temporary database. It must not exist yet, and the caller deletes it afterwards */
+    /** @param scratch a directory for the temporary database. It must not exist yet. The caller deletes it */
     void run(List<Link> links, Path scratch, Rows rows) throws IOException {
         if (links.size() == 1) {
             read(links.get(0), rows);
@@ -42,14 +36,14 @@ final class Replay {
             for (Link link : links) {
                 read(link, event -> apply(database, link, event));
             }
-            database.tell(rows);
+            database.forEach(rows);
         } catch (RocksDBException e) {
             throw new IOException("'" + scratch + "': " + e.getMessage(), e);
         }
     }
 
     private void read(Link link, Rows events) throws IOException {
-        try (var reader = PieceReader.open(file(link), link.table(), link.file())) {
+        try (var reader = PieceReader.open(directory.file(link), link)) {
             for (var some = reader.next(); some != null; some = reader.next()) {
                 for (Event event : some) {
                     if (Chain.isWithin(link, event.getTimestampMillis(), untilMillis)) {
@@ -60,10 +54,6 @@ final class Replay {
         }
     }
 
-    private Path file(Link link) {
-        return directory.file(link.number(), link.table(), link.file());
-    }
-
     private void apply(ReplayedRows rows, Link link, Event event) throws IOException {
         try {
             switch (event.getKind()) {
@@ -71,13 +61,15 @@ final class Replay {
                 case DELETE, EXPIRED -> rows.remove(event.getKey());
                 case EXPIRY_CHANGED -> {
                     if (!rows.expire(event)) {
-                        throw new Damaged("'" + file(link) + "' changes the time to live of a key that does not exist");
+                        throw new Damaged(
+                                "'" + directory.file(link) + "' changes the time to live of a key that does not exist");
                     }
                 }
                 case FIELDS_CHANGED -> rows.changeFields(event);
                 case RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
                 case KIND_UNSPECIFIED, UNRECOGNIZED ->
-                    throw new Damaged("'" + file(link) + "' holds a change of a kind that this release does not know");
+                    throw new Damaged(
+                            "'" + directory.file(link) + "' holds a change of a kind that this release does not know");
             }
         } catch (RocksDBException e) {
             throw new IOException(e.getMessage(), e);

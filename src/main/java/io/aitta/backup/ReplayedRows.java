@@ -92,7 +92,7 @@ final class ReplayedRows implements AutoCloseable {
                 span.to().isEmpty() ? KEY.toByteArray() : row(FIELD, FieldKey.boundOf(span.to())));
     }
 
-    void tell(Replay.Rows rows) throws RocksDBException, IOException {
+    void forEach(Replay.Rows rows) throws RocksDBException, IOException {
         try (var all = database.newIterator()) {
             for (all.seekToFirst(); all.isValid(); all.next()) {
                 var row = ByteString.copyFrom(all.key());

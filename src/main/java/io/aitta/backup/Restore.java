@@ -57,7 +57,7 @@ public final class Restore {
      */
     public record Result(int number, List<Restored> tables, long rows, long bytes, long expired) {}
 
-    /** @param replicas the table's present number of replicas; below the previous number if the cluster has fewer nodes */
+    /** @param replicas the present number of replicas; below the previous number if the cluster has fewer nodes */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
     /** The progress of a restore. Rows are keys. */
@@ -68,7 +68,7 @@ public final class Restore {
     private final BackupDirectory directory;
     private final RestoreTarget target;
     private final Options options;
-    private final Consumer<State> told;
+    private final Consumer<State> listener;
     private final Clock clock;
     /** {@link Long#MAX_VALUE}: all changes are restored. */
     private final long untilMillis;
@@ -78,21 +78,21 @@ public final class Restore {
     private int total;
     private volatile boolean stopped;
 
-    /** @param told receives the progress after each row */
-    public Restore(BackupDirectory directory, RestoreTarget target, Options options, Consumer<State> told) {
-        this(directory, target, options, told, Clock.systemUTC());
+    /** @param listener receives the progress after each row */
+    public Restore(BackupDirectory directory, RestoreTarget target, Options options, Consumer<State> listener) {
+        this(directory, target, options, listener, Clock.systemUTC());
     }
 
-    Restore(BackupDirectory directory, RestoreTarget target, Options options, Consumer<State> told, Clock clock) {
+    Restore(BackupDirectory directory, RestoreTarget target, Options options, Consumer<State> listener, Clock clock) {
         this.directory = directory;
         this.target = target;
         this.options = options;
-        this.told = told;
+        this.listener = listener;
         this.clock = clock;
         this.untilMillis = options.untilMillis().orElse(Long.MAX_VALUE);
     }
 
-    /** Stops the restore soon. {@link #run} then throws, and what was written remains. May be called from any thread. */
+    /** Stops the restore soon. {@link #run} then throws, and what was written remains. Any thread may call this. */
     public void stop() {
         stopped = true;
     }
@@ -119,7 +119,13 @@ public final class Restore {
         total = plans.stream().mapToInt(plan -> plan.partitions().size()).sum();
         for (Plan plan : plans) {
             restored.add(prepare(plan));
-            write(plan);
+            try {
+                write(plan);
+            } finally {
+                if (hasValueLimit(plan)) {
+                    target.alter(plan.as(), plan.table());
+                }
+            }
         }
         return new Result(manifest.number(), restored, window.rows(), window.bytes(), window.expired());
     }
@@ -163,27 +169,35 @@ public final class Restore {
         }
         for (Link link : new LinkedHashSet<>(
                 plan.partitions().stream().flatMap(List::stream).toList())) {
-            PieceReader.verify(directory.file(link.number(), link.table(), link.file()), link.table(), link.file());
+            PieceReader.verify(directory.file(link), link);
             checkStopped();
         }
     }
 
+    private static boolean hasValueLimit(Plan plan) {
+        return plan.table().options().maxValueBytes() != 0;
+    }
+
     private Restored prepare(Plan plan) {
         TableBackup table = plan.table();
-        var there = target.table(plan.as());
+        var existing = target.table(plan.as());
         int partitions;
         int replicas;
-        if (there.isEmpty()) {
+        if (existing.isEmpty()) {
             partitions = options.partitions().orElse(table.partitions());
             replicas = Math.max(1, Math.min(table.replicas(), target.nodes()));
             target.create(plan.as(), table, partitions, replicas);
         } else {
-            partitions = there.get().getPartitions();
-            replicas = there.get().getReplicas();
+            partitions = existing.get().getPartitions();
+            replicas = existing.get().getReplicas();
             target.alter(plan.as(), table);
-            if (options.overwrite()) {
-                target.flush(plan.as());
-            }
+        }
+        if (hasValueLimit(plan)) {
+            // The limit may have been lowered after larger values were written, so it is off until they are restored.
+            target.alter(plan.as(), table.withoutMaxValueBytes());
+        }
+        if (existing.isPresent() && options.overwrite()) {
+            target.flush(plan.as());
         }
         return new Restored(table.name(), plan.as(), partitions, replicas, table.replicas());
     }
@@ -199,14 +213,14 @@ public final class Restore {
                 BackupDirectory.discard(scratch);
             }
             done++;
-            tell();
+            inform();
         }
     }
 
     private void take(String table, Event row) {
         checkStopped();
         window.take(table, row);
-        tell();
+        inform();
     }
 
     private void checkStopped() {
@@ -216,7 +230,7 @@ public final class Restore {
         }
     }
 
-    private void tell() {
-        told.accept(new State(done, total, window.rows(), window.bytes()));
+    private void inform() {
+        listener.accept(new State(done, total, window.rows(), window.bytes()));
     }
 }

@@ -1,12 +1,9 @@
 package io.aitta.backup;
 
 import com.google.protobuf.ByteString;
-import io.aitta.client.AittaException;
 import io.aitta.proto.v1.Event;
-import io.aitta.proto.v1.HashField;
-import io.aitta.transfer.Waiting;
+import io.aitta.transfer.WriteWindow;
 import java.time.Clock;
-import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -19,20 +16,11 @@ import java.util.concurrent.CompletionStage;
  */
 final class RestoreWindow {
     private static final int MAX_ROWS = 2_048;
-    private static final long MAX_BYTES = 16L << 20;
-    /** The maximum number of attempts to write a row. In each, the client itself tries again until the deadline. */
     private static final int TRIES = 10;
-
-    private record Pending(String table, Event row, CompletionStage<?> outcome) {
-        long bytes() {
-            return bytesOf(row);
-        }
-    }
 
     private final RestoreTarget target;
     private final Clock clock;
-    private final ArrayDeque<Pending> window = new ArrayDeque<>();
-    private long windowBytes;
+    private final WriteWindow<Boolean> window = new WriteWindow<>(MAX_ROWS, TRIES);
     private long rows;
     private long bytes;
     private long expired;
@@ -59,77 +47,51 @@ final class RestoreWindow {
     void take(String table, Event row) {
         boolean isOfFields = row.getKind() == Event.Kind.FIELDS_CHANGED;
         if (fieldsTaken && !isOfFields) {
-            settle();
+            window.settle();
         }
         fieldsTaken = isOfFields;
         long size = bytesOf(row);
-        while (!window.isEmpty() && (window.size() >= MAX_ROWS || windowBytes + size > MAX_BYTES)) {
-            settleFirst();
-        }
-        var outcome = write(table, row);
-        if (outcome == null) {
-            expired++;
-            return;
-        }
-        window.add(new Pending(table, row, outcome));
-        windowBytes += size;
+        window.add(size, () -> write(table, row), (written, failure) -> {
+            if (failure != null) {
+                throw failure;
+            }
+            rows += written && !isOfFields ? 1 : 0;
+            bytes += written ? size : 0;
+            expired += written ? 0 : 1;
+        });
     }
 
     /** Waits until all rows are written. */
     void settle() {
-        while (!window.isEmpty()) {
-            settleFirst();
-        }
+        window.settle();
     }
 
     private static long bytesOf(Event row) {
         long bytes = row.getKey().size() + row.getValue().size();
-        for (HashField field : row.getFieldsList()) {
+        for (var field : row.getFieldsList()) {
             bytes += field.getName().size() + field.getValue().size();
         }
         return bytes;
     }
 
-    /** Starts to write a row. Returns null if it has expired. */
-    private CompletionStage<?> write(String table, Event row) {
+    /** Starts to write a row. The result is false if the row has expired. */
+    private CompletionStage<Boolean> write(String table, Event row) {
+        long left = row.hasExpiresAtMillis() ? row.getExpiresAtMillis() - clock.millis() : Long.MAX_VALUE;
+        CompletionStage<?> outcome = CompletableFuture.completedStage(null);
         if (row.getKind() == Event.Kind.FIELDS_CHANGED) {
             var fields = new LinkedHashMap<ByteString, ByteString>();
             row.getFieldsList().forEach(field -> fields.put(field.getName(), field.getValue()));
-            return target.setFields(table, row.getKey(), fields);
-        }
-        if (row.getKind() == Event.Kind.EXPIRY_CHANGED) {
-            // The fields of the hash are written already. If it has expired, it is removed after 1 ms.
-            return row.hasExpiresAtMillis()
-                    ? target.expireHash(table, row.getKey(), Math.max(1, row.getExpiresAtMillis() - clock.millis()))
-                    : CompletableFuture.completedFuture(null);
-        }
-        if (!row.hasExpiresAtMillis()) {
-            return target.set(table, row.getKey(), row.getValue(), OptionalLong.empty());
-        }
-        long left = row.getExpiresAtMillis() - clock.millis();
-        return left <= 0 ? null : target.set(table, row.getKey(), row.getValue(), OptionalLong.of(left));
-    }
-
-    private void settleFirst() {
-        Pending first = window.remove();
-        windowBytes -= first.bytes();
-        var outcome = first.outcome();
-        for (int tries = 1; outcome != null; tries++) {
-            try {
-                Waiting.await(outcome);
-                rows += first.row().getKind() == Event.Kind.FIELDS_CHANGED ? 0 : 1;
-                bytes += first.bytes();
-                return;
-            } catch (AittaException failure) {
-                boolean hopeless = failure instanceof AittaException.Refused refused
-                        && refused.kind() != AittaException.Refused.Kind.EXHAUSTED;
-                if (hopeless || tries >= TRIES) {
-                    throw failure;
-                }
-                outcome = write(first.table(), first.row());
+            outcome = target.setFields(table, row.getKey(), fields);
+        } else if (row.getKind() != Event.Kind.EXPIRY_CHANGED) {
+            if (left <= 0) {
+                return CompletableFuture.completedStage(false);
             }
+            var timeToLive = row.hasExpiresAtMillis() ? OptionalLong.of(left) : OptionalLong.empty();
+            outcome = target.set(table, row.getKey(), row.getValue(), timeToLive);
+        } else if (row.hasExpiresAtMillis()) {
+            // The fields of the hash are written already. If it has expired, it is removed after 1 ms.
+            outcome = target.expireHash(table, row.getKey(), Math.max(1, left));
         }
-        // The row expired before it could be written again.
-        expired++;
+        return outcome.thenApply(done -> true);
     }
 }

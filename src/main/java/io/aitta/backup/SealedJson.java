@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.backup.BackupException.Damaged;
-import io.aitta.transfer.Sidecar;
+import io.aitta.config.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -29,7 +29,7 @@ final class SealedJson {
         whole.put("format", FORMAT);
         whole.put("crc32c", checksum(tree));
         whole.set("content", tree);
-        Sidecar.replace(file, MAPPER.writerWithDefaultPrettyPrinter().writeValueAsBytes(whole));
+        DurableFile.replace(file, MAPPER.writerWithDefaultPrettyPrinter().writeValueAsBytes(whole));
     }
 
     /** @throws Damaged if the file is missing or damaged */

@@ -1,13 +1,19 @@
 package io.aitta.bench;
 
+import com.google.protobuf.ByteString;
 import io.aitta.bench.BenchReport.Phase;
 import io.aitta.bench.BenchReport.Second;
+import io.aitta.client.AittaException;
+import io.aitta.transfer.WriteWindow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /**
@@ -15,6 +21,11 @@ import java.util.function.Consumer;
  * starts operations that are due later. {@link #run} blocks the calling thread; {@link #stop} may be called from any thread.
  */
 public final class Bench {
+    /** The maximum number of writes in flight while keys are loaded. */
+    private static final int MAX_LOADING = 256;
+
+    private static final int LOADING_TRIES = 5;
+
     private final BenchStore store;
     private final BenchPlan plan;
     private final Consumer<Second> seconds;
@@ -41,20 +52,48 @@ public final class Bench {
      * @throws io.aitta.client.AittaException if a key cannot be written after several attempts
      */
     public boolean load() throws InterruptedException {
-        var loader = new Loader(store, plan);
-        loader.start();
+        var payloads = new Payloads(plan.valueBytes());
+        var room = new Semaphore(MAX_LOADING);
+        var failure = new AtomicReference<AittaException>();
         long begin = System.nanoTime();
         long last = begin;
         long before = 0;
-        while (!loader.await(1) && stopped.getCount() > 0) {
+        long begun = 0;
+        boolean complete = false;
+        while (!complete && failure.get() == null && stopped.getCount() > 0) {
+            // Once all writes have begun, this waits until all are answered.
+            int wanted = begun < plan.keys() ? 1 : MAX_LOADING;
+            if (room.tryAcquire(wanted, 1, TimeUnit.SECONDS)) {
+                complete = begun == plan.keys();
+                if (!complete) {
+                    load(begun++, payloads, room, failure);
+                }
+            }
             long now = System.nanoTime();
-            long done = loader.done();
-            seconds.accept(
-                    new Second(Phase.LOAD, (now - begin) / 1e9, done, (done - before) / ((now - last) / 1e9), null, 0));
-            last = now;
-            before = done;
+            if (!complete && now - last >= TimeUnit.SECONDS.toNanos(1)) {
+                long done = begun - MAX_LOADING + room.availablePermits();
+                double rate = (done - before) / ((now - last) / 1e9);
+                seconds.accept(new Second(Phase.LOAD, (now - begin) / 1e9, done, rate, null, 0));
+                last = now;
+                before = done;
+            }
         }
-        return loader.end();
+        if (failure.get() != null) {
+            throw failure.get();
+        }
+        return complete;
+    }
+
+    /** Writes one key. It tries again even if the outcome is unknown, because it writes the same value. */
+    private void load(long number, Payloads payloads, Semaphore room, AtomicReference<AittaException> failure) {
+        ByteString value = payloads.value(number, ThreadLocalRandom.current().nextLong());
+        WriteWindow.attempt(() -> store.set(Payloads.key(number), value).thenApply(done -> true), LOADING_TRIES)
+                .whenComplete((done, failed) -> {
+                    if (failed != null) {
+                        failure.set(AittaException.of(failed));
+                    }
+                    room.release();
+                });
     }
 
     /** Runs the plan; an interrupt stops it. */
@@ -87,13 +126,13 @@ public final class Bench {
         follow(Phase.WARM_UP, warmUp, begin, measured);
         follow(Phase.RUN, tally, measured, end);
         long over = Math.min(end, System.nanoTime());
-        long inTime = tally.answered();
+        long inTime = tally.succeeded();
         span.stop(over);
         awaitAll(loops);
         double length = Math.max(0, over - measured) / 1e9;
         return new BenchReport(
                 length,
-                tally.answered(),
+                tally.succeeded(),
                 length == 0 ? 0 : inTime / length,
                 tally.totals(),
                 tally.errors(),
@@ -107,13 +146,10 @@ public final class Bench {
     private void follow(Phase phase, Tally tally, long begin, long end) {
         long last = begin;
         long before = 0;
-        while (stopped.getCount() > 0 && System.nanoTime() < end) {
-            long nextSecond = Math.min(end, last + TimeUnit.SECONDS.toNanos(1));
-            if (!pause(nextSecond - System.nanoTime())) {
-                return;
-            }
+        while (System.nanoTime() < end
+                && pause(Math.min(end, last + TimeUnit.SECONDS.toNanos(1)) - System.nanoTime())) {
             long now = System.nanoTime();
-            long done = tally.answered();
+            long done = tally.succeeded();
             var latencies = tally.interval();
             double rate = (done - before) / (Math.max(1, now - last) / 1e9);
             seconds.accept(new Second(phase, (now - begin) / 1e9, done, rate, latencies, tally.errorCount()));
@@ -122,7 +158,7 @@ public final class Bench {
         }
     }
 
-    /** @return false if the run must end */
+    /** Waits. Returns false if the run must end. */
     private boolean pause(long nanos) {
         try {
             return !stopped.await(nanos, TimeUnit.NANOSECONDS);

@@ -17,8 +17,8 @@ final class BenchLoop {
     private final ScheduledExecutorService timer;
     private final CountDownLatch ended = new CountDownLatch(1);
     /**
-     * The number of unanswered operations in the current batch, plus one while the batch is being sent. Its end is then seen
-     * only once.
+     * The number of unanswered operations in the current batch, plus one while the batch is being sent. Without the extra
+     * one, early answers could end the batch before all of it is sent.
      */
     private final AtomicInteger open = new AtomicInteger();
 
@@ -32,16 +32,12 @@ final class BenchLoop {
         this.timer = timer;
     }
 
-    /** Sends batches. This is a loop because answers may arrive immediately, and a recursion would then fill the stack. */
+    /** Sends batches. This is a loop, because recursion would fill the stack when answers arrive immediately. */
     void next() {
         do {
             long now = System.nanoTime();
-            if (span.isOver(now)) {
-                ended.countDown();
-                return;
-            }
             long due = plan.rate() == 0 ? now : due(batches);
-            if (span.isOver(due)) {
+            if (span.isOver(now) || span.isOver(due)) {
                 ended.countDown();
                 return;
             }
@@ -55,8 +51,8 @@ final class BenchLoop {
         } while (open.decrementAndGet() == 0);
     }
 
-    private void answered(int count) {
-        if (open.addAndGet(-count) == 0) {
+    private void answered() {
+        if (open.decrementAndGet() == 0) {
             next();
         }
     }

@@ -11,7 +11,7 @@ import org.HdrHistogram.Histogram;
  * @param operations successful operations that were due in this time
  * @param perSecond their rate, without those answered after the end
  * @param latencies the latencies of successful operations, by kind
- * @param errors by "kind REASON"
+ * @param errors the number of errors by operation and reason, such as {@code read NO_QUORUM}
  * @param missing reads of keys that did not exist
  * @param conflicts read-modify-writes that started again, because somebody else had written
  * @param behind operations that were due at the end but had not begun; 0 without a rate
@@ -58,7 +58,6 @@ public record BenchReport(
      */
     public record Second(Phase phase, double seconds, long done, double perSecond, Latencies latencies, long errors) {}
 
-    /** The phases of a benchmark. */
     public enum Phase {
         LOAD,
         WARM_UP,

@@ -13,7 +13,7 @@ final class KeySpace {
     private final Distribution distribution;
     private final AtomicLong next;
     /** All keys below this number exist, except those in {@code failed}. */
-    private volatile long there;
+    private volatile long existing;
 
     private volatile Zipf zipf;
     private final Set<Long> answeredEarly = new HashSet<>();
@@ -23,7 +23,7 @@ final class KeySpace {
     KeySpace(Distribution distribution, long keys) {
         this.distribution = distribution;
         this.next = new AtomicLong(keys);
-        this.there = keys;
+        this.existing = keys;
         this.zipf = new Zipf(keys);
     }
 
@@ -32,7 +32,7 @@ final class KeySpace {
      * keys stay the same.
      */
     long choose(RandomGenerator random) {
-        long keys = distribution == Distribution.LATEST ? there : zipf.ranks();
+        long keys = distribution == Distribution.LATEST ? existing : zipf.ranks();
         Zipf ranks = zipf;
         // Another thread may have replaced the ranks, and ranks for more keys would lie beyond the end.
         if (ranks.ranks() != keys) {
@@ -53,8 +53,8 @@ final class KeySpace {
             failed.add(number);
         }
         answeredEarly.add(number);
-        while (answeredEarly.remove(there)) {
-            there++;
+        while (answeredEarly.remove(existing)) {
+            existing++;
         }
     }
 

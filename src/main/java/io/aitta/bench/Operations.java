@@ -9,12 +9,13 @@ import io.aitta.client.WriteOutcome;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntConsumer;
+import java.util.function.Function;
 
 /** Runs the operations of a workload, and counts their results. Thread-safe. */
 final class Operations {
@@ -47,36 +48,53 @@ final class Operations {
      * Begins a batch of operations.
      *
      * @param due the {@link System#nanoTime} from which latencies count
-     * @param answered receives the number of new answers each time that some arrive
+     * @param answered runs after each answer
      */
-    void begin(long due, IntConsumer answered) {
-        var random = ThreadLocalRandom.current();
-        if (plan.multi()) {
-            beginTogether(due, random, answered);
-            return;
-        }
+    void begin(long due, Runnable answered) {
+        var reads = new Together<ByteString, ReadOutcome>();
+        var writes = new Together<Map.Entry<ByteString, ByteString>, WriteOutcome>();
         for (int i = 0; i < plan.batch(); i++) {
-            single(plan.workload().kind(random.nextInt(100)), due, random, () -> answered.accept(1));
+            begin(due, reads, writes, answered);
         }
+        reads.send(store::multiGet);
+        writes.send(store::multiSet);
     }
 
-    private void single(Kind kind, long due, ThreadLocalRandom random, Runnable answered) {
+    /**
+     * Begins one operation.
+     *
+     * @param reads the reads that are sent as one request, if the plan says so
+     * @param writes the writes that are sent as one request, if the plan says so
+     */
+    private void begin(
+            long due,
+            Together<ByteString, ReadOutcome> reads,
+            Together<Map.Entry<ByteString, ByteString>, WriteOutcome> writes,
+            Runnable answered) {
+        var random = ThreadLocalRandom.current();
+        Kind kind = plan.workload().kind(random.nextInt(100));
         long number = kind == Kind.INSERT ? keys.begin() : keys.choose(random);
         ByteString key = Payloads.key(number);
         CompletionStage<String> outcome =
                 switch (kind) {
-                    case READ -> store.get(key).thenApply(found -> judge(number, found.orElse(null), due));
-                    case UPDATE, INSERT ->
-                        store.set(key, payloads.value(number, random.nextLong()))
-                                .thenApply(done -> null);
+                    case READ ->
+                        (plan.multi() ? reads.add(key).thenApply(Operations::found) : store.get(key))
+                                .thenApply(found -> judge(number, found.orElse(null), due));
+                    case UPDATE, INSERT -> {
+                        ByteString value = payloads.value(number, random.nextLong());
+                        yield plan.multi()
+                                ? writes.add(Map.entry(key, value)).thenApply(Operations::error)
+                                : store.set(key, value).thenApply(done -> null);
+                    }
                     case SCAN ->
                         store.scan(key, random.nextInt(1, LONGEST_SCAN + 1)).thenApply(entries -> null);
                     case READ_MODIFY_WRITE -> readModifyWrite(number, key, due, TRIES_OF_READ_MODIFY_WRITE);
                 };
-        outcome.whenComplete((error, failure) -> {
-            count(kind, due, failure == null ? error : reason(failure));
+        outcome.whenComplete((problem, failure) -> {
+            String error = failure == null ? problem : reason(failure);
+            count(kind, due, error);
             if (kind == Kind.INSERT) {
-                keys.inserted(number, failure == null);
+                keys.inserted(number, error == null);
             }
             answered.run();
         });
@@ -109,73 +127,44 @@ final class Operations {
 
     // ---- many keys in one request
 
-    private void beginTogether(long due, ThreadLocalRandom random, IntConsumer answered) {
-        var reads = new ArrayList<Long>();
-        var writes = new ArrayList<Long>();
-        var kinds = new ArrayList<Kind>();
-        int others = 0;
-        for (int i = 0; i < plan.batch(); i++) {
-            Kind kind = plan.workload().kind(random.nextInt(100));
-            switch (kind) {
-                case READ -> reads.add(keys.choose(random));
-                case UPDATE -> {
-                    writes.add(keys.choose(random));
-                    kinds.add(kind);
-                }
-                case INSERT -> {
-                    writes.add(keys.begin());
-                    kinds.add(kind);
-                }
-                case SCAN, READ_MODIFY_WRITE -> {
-                    others++;
-                    single(kind, due, random, () -> answered.accept(1));
-                }
+    /** Gathers calls for one key each, and sends them as one request. Used by one thread. */
+    private static final class Together<Q, A> {
+        private final List<Q> calls = new ArrayList<>();
+        private final List<CompletableFuture<A>> answers = new ArrayList<>();
+
+        CompletionStage<A> add(Q call) {
+            var answer = new CompletableFuture<A>();
+            calls.add(call);
+            answers.add(answer);
+            return answer;
+        }
+
+        void send(Function<List<Q>, CompletionStage<List<A>>> request) {
+            if (calls.isEmpty()) {
+                return;
             }
+            request.apply(calls).whenComplete((outcomes, failure) -> {
+                for (int i = 0; i < answers.size(); i++) {
+                    if (failure == null) {
+                        answers.get(i).complete(outcomes.get(i));
+                    } else {
+                        answers.get(i).completeExceptionally(failure);
+                    }
+                }
+            });
         }
-        if (!reads.isEmpty()) {
-            readTogether(reads, due, answered);
-        }
-        if (!writes.isEmpty()) {
-            writeTogether(writes, kinds, due, random, answered);
-        }
-        assert reads.size() + writes.size() + others == plan.batch();
     }
 
-    private void readTogether(List<Long> numbers, long due, IntConsumer answered) {
-        store.multiGet(numbers.stream().map(Payloads::key).toList()).whenComplete((outcomes, failure) -> {
-            for (int i = 0; i < numbers.size(); i++) {
-                count(Kind.READ, due, failure != null ? reason(failure) : error(numbers.get(i), outcomes.get(i), due));
-            }
-            answered.accept(numbers.size());
-        });
-    }
-
-    private String error(long number, ReadOutcome outcome, long due) {
+    private static Optional<VersionedValue> found(ReadOutcome outcome) {
         if (outcome instanceof ReadOutcome.Failed failed) {
-            return failed.error().reason();
+            throw failed.error();
         }
-        return judge(number, outcome instanceof ReadOutcome.Found found ? found.value() : null, due);
+        return outcome instanceof ReadOutcome.Found found ? Optional.of(found.value()) : Optional.empty();
     }
 
-    private void writeTogether(
-            List<Long> numbers, List<Kind> kinds, long due, ThreadLocalRandom random, IntConsumer answered) {
-        var entries = numbers.stream()
-                .map(number -> Map.entry(Payloads.key(number), payloads.value(number, random.nextLong())))
-                .toList();
-        store.multiSet(entries).whenComplete((outcomes, failure) -> {
-            for (int i = 0; i < numbers.size(); i++) {
-                String error = failure != null
-                        ? reason(failure)
-                        : outcomes.get(i) instanceof WriteOutcome.Failed failed
-                                ? failed.error().reason()
-                                : null;
-                count(kinds.get(i), due, error);
-                if (kinds.get(i) == Kind.INSERT) {
-                    keys.inserted(numbers.get(i), error == null);
-                }
-            }
-            answered.accept(numbers.size());
-        });
+    /** Returns null if the key was written. */
+    private static String error(WriteOutcome outcome) {
+        return outcome instanceof WriteOutcome.Failed failed ? failed.error().reason() : null;
     }
 
     // ---- results

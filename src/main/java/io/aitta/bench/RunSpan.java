@@ -1,6 +1,6 @@
 package io.aitta.bench;
 
-/** The time span of a run. Operations that are due before {@code measured} are warm-up. Times are those of {@link System#nanoTime}. */
+/** The time span of a run, by {@link System#nanoTime}. Operations that are due before {@code measured} are warm-up. */
 final class RunSpan {
     private final long begin;
     private final long measured;

@@ -21,7 +21,7 @@ final class Tally {
     private final Map<Kind, Recorder> recorders = new EnumMap<>(Kind.class);
     private final Map<Kind, Histogram> totals = new EnumMap<>(Kind.class);
     private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
-    private final LongAdder answered = new LongAdder();
+    private final LongAdder succeeded = new LongAdder();
     /** Reads of keys that did not exist. */
     final LongAdder missing = new LongAdder();
     /** Read-modify-writes that started again. */
@@ -36,7 +36,7 @@ final class Tally {
 
     void done(Kind kind, long nanos) {
         recorders.get(kind).recordValue(Math.max(0, TimeUnit.NANOSECONDS.toMicros(nanos)));
-        answered.increment();
+        succeeded.increment();
     }
 
     /** @param reason the name of the error, such as {@code NO_QUORUM} */
@@ -46,8 +46,8 @@ final class Tally {
     }
 
     /** The number of operations that have succeeded so far. */
-    long answered() {
-        return answered.sum();
+    long succeeded() {
+        return succeeded.sum();
     }
 
     long errorCount() {

@@ -41,7 +41,6 @@ public enum Workload {
         this.reading = parts[Kind.UPDATE.ordinal()] + parts[Kind.INSERT.ordinal()] < 100;
     }
 
-    /** One operation. */
     public enum Kind {
         READ,
         UPDATE,

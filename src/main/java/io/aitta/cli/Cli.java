@@ -1,5 +1,15 @@
 package io.aitta.cli;
 
+import io.aitta.cli.cluster.ClusterCommands;
+import io.aitta.cli.command.AnswerStream;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.Clients;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Durations;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.ListNodesRequest;
@@ -9,8 +19,8 @@ import io.aitta.proto.v1.Table;
 import java.io.PrintWriter;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,6 +36,7 @@ import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
@@ -35,48 +46,43 @@ import picocli.CommandLine.UnmatchedArgumentException;
  * prints one sentence and returns its exit status; it never throws. Not thread-safe.
  */
 final class Cli implements AutoCloseable {
-    private static final Map<Integer, String> EXIT_CODES = Map.of(
-            ExitStatus.DONE,
-            "done",
-            ExitStatus.NOT_FOUND,
-            "not found: the key (elsewhere the table, node, ..); or a condition or wait is not met",
-            ExitStatus.BAD_INPUT,
-            "bad input: the command line is wrong, or a key, value or name is not acceptable",
-            ExitStatus.REFUSED_OR_UNAVAILABLE,
-            "refused or unavailable: nothing happened",
-            ExitStatus.OUTCOME_UNKNOWN,
-            "outcome unknown: it may or may not have happened; or the output could not be written",
-            ExitStatus.READER_GONE,
-            "the program that reads the output has ended");
+    /** The exit codes as the help explains them; see {@link ExitStatus}. */
+    private static final Map<String, String> EXIT_CODES = UsageMessageSpec.keyValuesMap(
+            "0:done",
+            "1:not found: the key, table, node or the like; or a condition does not hold, or a wait timed out",
+            "2:bad input: the command line is wrong, or a key, value or name is not acceptable",
+            "3:refused or unavailable: nothing happened",
+            "4:outcome unknown: it may or may not have happened; or the output could not be written",
+            "141:the program that reads the output has ended");
 
-    /** The character that Java uses for bytes that are not valid text. */
+    /** Java replaces bytes that are not valid UTF-8 by this character. */
     private static final char NOT_UTF8 = '\uFFFD';
 
-    private static final int PLACES_OF_DEFECT = 4;
+    private static final int MAX_FRAMES_OF_DEFECT = 4;
 
     private static final int HELP_WIDTH = 100;
     private static final List<String> NOT_AT_A_PROMPT = List.of("quickstart", "serve", "repl");
 
-    private final Surroundings surroundings;
+    private final IoStreams io;
     private Defaults defaults;
-    /** Whether commands come from standard input, so that it cannot bring data too. */
+    /** Whether commands are read from standard input. If so, no command can read data from it. */
     private final boolean prompt;
 
     private final Clients clients = new Clients();
 
-    Cli(Surroundings surroundings) {
-        this(surroundings, Defaults.of(surroundings.environment()), false);
+    Cli(IoStreams io) {
+        this(io, Defaults.of(io.environment()), false);
     }
 
-    private Cli(Surroundings surroundings, Defaults defaults, boolean prompt) {
-        this.surroundings = surroundings;
+    private Cli(IoStreams io, Defaults defaults, boolean prompt) {
+        this.io = io;
         this.defaults = defaults;
         this.prompt = prompt;
     }
 
-    /** Returns an instance for commands that come from standard input. */
-    static Cli forPrompt(Surroundings surroundings, Defaults defaults) {
-        return new Cli(surroundings, defaults, true);
+    /** Returns an instance for commands that are read from standard input. */
+    static Cli forPrompt(IoStreams io, Defaults defaults) {
+        return new Cli(io, defaults, true);
     }
 
     /** Runs one command line that is split into words. */
@@ -86,14 +92,14 @@ final class Cli implements AutoCloseable {
         if (problem.isPresent()) {
             status = notWritten(problem.get());
         }
-        surroundings.err().flush();
+        io.err().flush();
         return status;
     }
 
     /** Writes out what was printed. Returns the reason if that is not possible. */
     private Optional<String> flush() {
         try {
-            surroundings.out().flush();
+            io.out().flush();
             return Optional.empty();
         } catch (AnswerStream.Failure e) {
             return Optional.of(e.getMessage());
@@ -102,10 +108,10 @@ final class Cli implements AutoCloseable {
 
     private int notWritten(String problem) {
         if (problem.contains("Broken pipe")) {
-            // As in 'aitta scan | head': the reader has ended, which needs no message.
+            // The program that reads the output has ended, as in 'aitta scan | head'. This needs no message.
             return ExitStatus.READER_GONE;
         }
-        surroundings.err().println("aitta: the output could not be written, or not all of it: " + problem);
+        io.err().println("aitta: the output could not be written, or not all of it: " + problem);
         return ExitStatus.OUTCOME_UNKNOWN;
     }
 
@@ -134,7 +140,7 @@ final class Cli implements AutoCloseable {
         var root = new CommandLine(new Aitta());
         if (prompt) {
             NOT_AT_A_PROMPT.forEach(root.getCommandSpec()::removeSubcommand);
-            root.addSubcommand("use", new PromptCommands.UseCommand(this::use));
+            root.addSubcommand("use", new ClusterCommands.UseCommand(this::use));
         }
         // Arguments are taken as typed: '@alice' is not a file of arguments, '-temp' is not '-t emp', and the word
         // after '--if-value' is always its value.
@@ -146,12 +152,13 @@ final class Cli implements AutoCloseable {
             root.getSubcommands().get("serve").setPosixClusteredShortOptionsAllowed(true);
         }
         root.registerConverter(Path.class, Cli::path);
+        root.registerConverter(Duration.class, Durations::aboveZero);
         eachCommand(root, this::prepare);
-        root.setOut(new PrintWriter(surroundings.out(), true));
-        root.setErr(new PrintWriter(surroundings.err(), true));
+        root.setOut(new PrintWriter(io.out(), true));
+        root.setErr(new PrintWriter(io.err(), true));
         root.setUsageHelpWidth(HELP_WIDTH);
         root.setUsageHelpLongOptionsMaxWidth(30);
-        root.setColorScheme(CommandLine.Help.defaultColorScheme(surroundings.colours() ? Ansi.AUTO : Ansi.OFF));
+        root.setColorScheme(CommandLine.Help.defaultColorScheme(io.colours() ? Ansi.AUTO : Ansi.OFF));
         root.setParameterExceptionHandler((e, args) -> fail(e.getCommandLine(), ExitStatus.BAD_INPUT, sentence(e)));
         root.setExecutionExceptionHandler((e, command, result) -> failed(command, e));
         return root;
@@ -183,21 +190,21 @@ final class Cli implements AutoCloseable {
     }
 
     /** Returns the names of tables, for completion. They are fetched in the background. */
-    Names tableNames() {
+    NameCache tableNames() {
         return names(admin -> admin.listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
                 .map(Table::getName)
                 .toList());
     }
 
     /** Returns the names of nodes, for completion. They are fetched in the background. */
-    Names nodeNames() {
+    NameCache nodeNames() {
         return names(admin -> admin.listNodes(ListNodesRequest.getDefaultInstance()).getNodesList().stream()
                 .map(Node::getId)
                 .toList());
     }
 
-    private Names names(Function<AdminGrpc.AdminBlockingStub, List<String>> question) {
-        return new Names(
+    private NameCache names(Function<AdminGrpc.AdminBlockingStub, List<String>> question) {
+        return new NameCache(
                 () -> {
                     try {
                         var admin = clients.of(defaults.parsedEndpoints(), defaults.login())
@@ -212,14 +219,12 @@ final class Cli implements AutoCloseable {
     }
 
     private void prepare(CommandLine command) {
-        if (command.getCommand() instanceof ClusterCommand cluster) {
-            cluster.attach(surroundings, defaults, clients, prompt);
+        if (command.getCommand() instanceof CliCommand cluster) {
+            cluster.attach(io, defaults, clients, prompt);
         }
         var usage = command.getCommandSpec().usageMessage();
         usage.exitCodeListHeading("%nExit codes:%n");
-        usage.exitCodeList(EXIT_CODES.keySet().stream()
-                .sorted()
-                .collect(Collectors.toMap(String::valueOf, EXIT_CODES::get, (a, b) -> a, LinkedHashMap::new)));
+        usage.exitCodeList(EXIT_CODES);
         usage.synopsisSubcommandLabel("COMMAND");
         usage.sortOptions(false);
         usage.descriptionHeading("%n");
@@ -229,15 +234,13 @@ final class Cli implements AutoCloseable {
         usage.optionListHeading("%nOptions:%n");
         usage.commandListHeading("%nCommands:%n");
         if (command.getCommand() instanceof Callable) {
-            usage.footer(footer(command.getCommand(), usage.footer()));
+            // In our commands, the footer's heading describes the JSON output, and the footer has the examples.
+            String json = usage.footerHeading().isEmpty()
+                    ? ""
+                    : "\n" + usage.footerHeading().strip() + "\n";
+            usage.footer((json + "\nExamples:\n" + String.join("\n", usage.footer())).split("\n"));
+            usage.footerHeading("");
         }
-    }
-
-    /** Returns the end of a command's help: the form of its JSON, and the examples. */
-    private static String[] footer(Object command, String... examples) {
-        JsonForm json = command.getClass().getAnnotation(JsonForm.class);
-        String form = json == null ? "" : "\nJSON: " + json.value().strip() + "\n";
-        return (form + "\nExamples:\n" + String.join("\n", examples)).split("\n");
     }
 
     private static void eachCommand(CommandLine command, Consumer<CommandLine> action) {
@@ -257,7 +260,10 @@ final class Cli implements AutoCloseable {
                         case "NO_TOKEN" -> "; give your token file with --token-file";
                         default -> "";
                     };
-            return fail(command, ExitStatus.of(failure), describe(failure) + hint);
+            return fail(command, ExitStatus.of(failure), CommandFailed.describe(failure) + hint);
+        }
+        if (e instanceof TypeConversionException wrong) {
+            return fail(command, ExitStatus.BAD_INPUT, wrong.getMessage());
         }
         if (e instanceof InvalidPathException wrong) {
             return fail(command, ExitStatus.BAD_INPUT, noPath(wrong));
@@ -269,7 +275,7 @@ final class Cli implements AutoCloseable {
         return fail(command, ExitStatus.OUTCOME_UNKNOWN, "this is a defect of aitta; please report it: " + defect(e));
     }
 
-    /** Describes an unexpected exception in one line, with the place in our code. */
+    /** Describes an unexpected exception in one line, with the lines of Aitta's code that led to it. */
     private static String defect(Throwable failure) {
         Throwable cause = failure;
         while (cause.getCause() != null) {
@@ -278,22 +284,14 @@ final class Cli implements AutoCloseable {
         return cause.toString().replaceAll("\\s+", " ")
                 + Stream.of(cause.getStackTrace())
                         .filter(frame -> frame.getClassName().startsWith("io.aitta."))
-                        .limit(PLACES_OF_DEFECT)
+                        .limit(MAX_FRAMES_OF_DEFECT)
                         .map(frame -> " < " + frame.getFileName() + ":" + frame.getLineNumber())
                         .collect(Collectors.joining());
     }
 
-    /** Describes a failure of the cluster in one sentence, with its reason. */
-    static String describe(AittaException failure) {
-        String kind = failure instanceof AittaException.Unavailable
-                ? "unavailable: "
-                : failure instanceof AittaException.OutcomeUnknown ? "outcome unknown: " : "";
-        return kind + failure.getMessage() + " (" + failure.reason() + ")";
-    }
-
     private int fail(CommandLine command, int status, String sentence) {
         flush();
-        surroundings.err().println(command.getCommandSpec().qualifiedName() + ": " + sentence);
+        io.err().println(command.getCommandSpec().qualifiedName() + ": " + sentence);
         return status;
     }
 
@@ -332,12 +330,6 @@ final class Cli implements AutoCloseable {
         }
         return what + Values.quoted(word) + "; did you mean "
                 + similar.stream().map(Values::quoted).collect(Collectors.joining(" or ")) + "?";
-    }
-
-    /** Returns the error message for a command without its subcommand. */
-    static String missingCommand(CommandSpec group) {
-        return "missing command: one of "
-                + String.join(", ", group.subcommands().keySet()) + "; see '" + group.qualifiedName() + " --help'";
     }
 
     @Override

@@ -23,10 +23,10 @@ final class CommandCompleter implements Completer {
     private static final int MAX_OF_DESCRIPTION = 70;
 
     private final CommandSpec root;
-    private final Names tables;
-    private final Names nodes;
+    private final NameCache tables;
+    private final NameCache nodes;
 
-    CommandCompleter(CommandSpec root, Names tables, Names nodes) {
+    CommandCompleter(CommandSpec root, NameCache tables, NameCache nodes) {
         this.root = root;
         this.tables = tables;
         this.nodes = nodes;
@@ -47,7 +47,7 @@ final class CommandCompleter implements Completer {
         }
     }
 
-    /** After the first operand no subcommand can follow. */
+    /** Offers subcommands only before the first operand, because none can follow it. */
     private void offerOperands(CommandSpec command, List<String> before, List<Candidate> candidates) {
         int operands = operands(command, before);
         CommandSpec helped = helped(command, before);
@@ -87,7 +87,7 @@ final class CommandCompleter implements Completer {
         return command;
     }
 
-    /** Completes the command that follows {@code help}. */
+    /** Returns the command whose subcommands can follow: after {@code help}, the command that the user asks about. */
     private CommandSpec helped(CommandSpec command, List<String> before) {
         return command.userObject() instanceof PromptCommands.HelpCommand
                 ? commandOf(before.subList(before.indexOf(command.name()) + 1, before.size()))

@@ -1,5 +1,10 @@
 package io.aitta.cli;
 
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.ShellWords;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -18,25 +23,32 @@ import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
 /**
- * Runs commands line by line: at a terminal from a prompt with history and completion, otherwise from standard input. It goes
- * on after a command that fails.
+ * Reads commands line by line and runs them. At a terminal, it shows a prompt with history and completion. It continues after
+ * a command that fails.
  */
 final class Prompt {
     private static final String HISTORY_FILE = ".aitta_history";
 
     private final Cli cli;
-    private final Surroundings surroundings;
+    private final IoStreams io;
     private int status = ExitStatus.DONE;
 
-    Prompt(Cli cli, Surroundings surroundings) {
+    Prompt(Cli cli, IoStreams io) {
         this.cli = cli;
-        this.surroundings = surroundings;
+        this.io = io;
+    }
+
+    /** Runs a prompt whose commands use these defaults. Returns the exit status of the last command. */
+    static int run(IoStreams io, Defaults defaults) {
+        try (var cli = Cli.forPrompt(io, defaults)) {
+            return new Prompt(cli, io).run();
+        }
     }
 
     /** Returns the exit status of the last command; 0 if there was none. */
     int run() {
         try {
-            if (surroundings.terminal()) {
+            if (io.terminal()) {
                 fromTerminal();
             } else {
                 fromPipe();
@@ -48,7 +60,7 @@ final class Prompt {
     }
 
     private void fromPipe() throws IOException {
-        var lines = new BufferedReader(new InputStreamReader(surroundings.in(), StandardCharsets.UTF_8));
+        var lines = new BufferedReader(new InputStreamReader(io.in(), StandardCharsets.UTF_8));
         String line = lines.readLine();
         while (line != null && goesOnAfter(line)) {
             line = lines.readLine();
@@ -65,8 +77,8 @@ final class Prompt {
     void at(Terminal terminal) {
         Path history = Path.of(home(), HISTORY_FILE);
         keepPrivate(history);
-        Names tables = cli.tableNames();
-        Names nodes = cli.nodeNames();
+        NameCache tables = cli.tableNames();
+        NameCache nodes = cli.nodeNames();
         LineReader reader = LineReaderBuilder.builder()
                 .terminal(terminal)
                 .appName("aitta")
@@ -83,12 +95,15 @@ final class Prompt {
             nodes.known();
             more = goesOnAfter(readLine(reader));
             if (Thread.interrupted()) {
-                surroundings.err().println();
+                io.err().println();
             }
         }
     }
 
-    /** Creates the history for its owner only, because it has the values of {@code set}. The line reader would not. */
+    /**
+     * Creates the history file with access for its owner only, because it contains the values that the user has set.
+     * The line reader would let others read it.
+     */
     private static void keepPrivate(Path history) {
         try {
             Files.createFile(
@@ -99,7 +114,7 @@ final class Prompt {
     }
 
     private String home() {
-        return surroundings.environment().getOrDefault("HOME", System.getProperty("user.home"));
+        return io.environment().getOrDefault("HOME", System.getProperty("user.home"));
     }
 
     /** Ctrl-C clears a line that has text. On an empty line, Ctrl-C and Ctrl-D end the prompt. */
@@ -116,7 +131,7 @@ final class Prompt {
     /** Returns the prompt's text, with the table unless that is the default one. */
     private String prompt() {
         String table = cli.table().equals(Defaults.TABLE) ? "" : ":" + cli.table();
-        return surroundings.colours()
+        return io.colours()
                 ? new AttributedStringBuilder()
                         .styled(AttributedStyle.BOLD.foreground(AttributedStyle.CYAN), "aitta" + table)
                         .append("> ")
@@ -127,9 +142,9 @@ final class Prompt {
     private boolean goesOnAfter(String line) {
         List<String> words;
         try {
-            words = Words.of(line);
+            words = ShellWords.of(line);
         } catch (CommandFailed e) {
-            surroundings.err().println("aitta: " + e.getMessage());
+            io.err().println("aitta: " + e.getMessage());
             status = e.status();
             return true;
         }

@@ -1,9 +1,12 @@
 package io.aitta.cli;
 
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Values;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -11,11 +14,15 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The commands for the prompt and the command line itself. */
+/** The commands {@code repl}, {@code help} and {@code completion}. */
+@Command(
+        subcommands = {
+            PromptCommands.ReplCommand.class,
+            PromptCommands.CompletionCommand.class,
+            PromptCommands.HelpCommand.class
+        })
 final class PromptCommands {
-    private PromptCommands() {}
 
-    /** Opens a prompt on a running cluster. */
     @Command(
             name = "repl",
             description = {
@@ -33,41 +40,16 @@ final class PromptCommands {
                 "  aitta --endpoints 10.0.0.1:7400 -t orders repl",
                 "  printf 'use orders\\nget 42\\n' | aitta -o json repl"
             })
-    static final class ReplCommand extends ClusterCommand {
+    static final class ReplCommand extends CliCommand {
         @Override
         public Integer call() {
-            return runPrompt();
+            return Prompt.run(io(), common());
         }
     }
 
-    /** Chooses the table for the following commands of a prompt. */
-    @JsonForm("{\"table\"}")
-    @Command(
-            name = "use",
-            description = {
-                "Sets the default table of the following commands. Their option -t overrides it.",
-                "The prompt shows it. If the table does not exist, the exit code is 1."
-            },
-            footer = {"  use orders", "  use default"})
-    static final class UseCommand extends OrderCommand {
-        private final Consumer<String> chosen;
-
-        @Parameters(paramLabel = "TABLE", description = "The table.")
-        private String name;
-
-        UseCommand(Consumer<String> chosen) {
-            this.chosen = chosen;
-        }
-
-        @Override
-        int order() {
-            describeTable(name);
-            chosen.accept(name);
-            return answer("table " + name, Answers.object().put("table", name));
-        }
-    }
-
-    /** {@code help table create} does the same as {@code table create --help}. Picocli's own command conflicts with our -h. */
+    /**
+     * {@code help table create} is the same as {@code table create --help}. Picocli's own command would conflict with -h.
+     */
     @Command(
             name = "help",
             description = "Prints the help of a command.",
@@ -95,7 +77,6 @@ final class PromptCommands {
         }
     }
 
-    /** Prints a script for command completion in a shell. */
     @Command(
             name = "completion",
             description = {
@@ -107,7 +88,7 @@ final class PromptCommands {
                 "  aitta completion bash > ~/.aitta-completion        for good: 'source ~/.aitta-completion' in ~/.bashrc",
                 "  aitta completion zsh > ~/.aitta-completion         for good: the same in ~/.zshrc"
             })
-    static final class CompletionCommand extends ClusterCommand {
+    static final class CompletionCommand extends CliCommand {
         /** The supported shells. */
         static final class Shells extends ArrayList<String> {
             Shells() {
@@ -124,7 +105,7 @@ final class PromptCommands {
                 throw CommandFailed.badInput("there is a script for bash and for zsh, not for " + Values.quoted(shell));
             }
             // One script for both shells: it finds out which one reads it.
-            answers().text(AutoComplete.bash(spec.root().name(), spec.root().commandLine()));
+            printText(AutoComplete.bash(spec.root().name(), spec.root().commandLine()));
             return ExitStatus.DONE;
         }
     }

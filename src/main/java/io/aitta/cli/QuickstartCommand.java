@@ -1,5 +1,16 @@
 package io.aitta.cli;
 
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.Login;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.ValueFiles;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.node.ClassArchive;
+import io.aitta.cli.node.HugePages;
+import io.aitta.cli.node.LocalCluster;
+import io.aitta.cli.node.NodePlan;
 import io.aitta.client.Endpoint;
 import io.aitta.config.DataDirectory;
 import java.io.IOException;
@@ -34,11 +45,15 @@ import picocli.CommandLine.Option;
             "  aitta quickstart --nodes 5 --data-dir ./data     the data is there again the next time",
             "  printf 'set greeting hello\\nget greeting\\n' | aitta quickstart"
         })
-final class QuickstartCommand extends ClusterCommand {
+final class QuickstartCommand extends CliCommand {
     private static final Duration READY_LIMIT = Duration.ofSeconds(120);
     private static final int MAX_NODES = 16;
-    /** Uses only the fast compiler (C1), because all nodes share the processors of one machine. */
-    private static final String NODE_OPTIONS = "-Xms256m -Xmx512m -Xmn160m -XX:TieredStopAtLevel=1";
+    private static final String NODE_OPTIONS = "-Xms256m -Xmx512m -Xmn160m";
+    /**
+     * Turns off the optimizing compiler of the Java VM. With it, nodes do about 50 % more writes after a minute, but until then
+     * it uses processor time that they need.
+     */
+    private static final String QUICK_COMPILER = " -XX:TieredStopAtLevel=1";
 
     @Option(
             names = "--nodes",
@@ -61,7 +76,7 @@ final class QuickstartCommand extends ClusterCommand {
     private int basePort;
 
     @Override
-    public Integer call() {
+    public Integer call() throws InterruptedException {
         Numbers.checkWithin("--nodes", nodes, 1, MAX_NODES);
         Numbers.checkWithin("--base-port", basePort, 1, 65_535 - 10 * nodes);
         LocalCluster.checkPorts(NodePlan.of(nodes, basePort, Path.of(".")));
@@ -76,8 +91,8 @@ final class QuickstartCommand extends ClusterCommand {
         };
         long begin = System.nanoTime();
         try (var cluster = new LocalCluster(plans, afterwards)) {
-            surroundings().err().println("starting " + nodesText() + " ...");
-            var javaOptions = surroundings().environment().getOrDefault("AITTA_JAVA_OPTS", NODE_OPTIONS);
+            io().err().println("starting " + Values.counted(nodes, "node") + " ...");
+            var javaOptions = io().environment().getOrDefault("AITTA_JAVA_OPTS", nodeOptions());
             cluster.start(node -> {
                 var shared = archive.map(
                         one -> node.equals(plans.get(0)) ? concat(one.toRead(), one.toWrite()) : one.toRead());
@@ -86,33 +101,32 @@ final class QuickstartCommand extends ClusterCommand {
             cluster.awaitReady(READY_LIMIT);
             String endpoints =
                     cluster.endpoints().stream().map(Endpoint::toString).collect(Collectors.joining(","));
-            sayReady(data, (System.nanoTime() - begin) / 1e9, endpoints);
-            Defaults said = common();
-            var here = new Defaults(endpoints, new Login(false, "", ""), said.table(), said.output(), said.timeout());
-            try (var cli = Cli.forPrompt(surroundings(), here)) {
-                return new Prompt(cli, surroundings()).run();
-            }
+            printReady(data, (System.nanoTime() - begin) / 1e9, endpoints);
+            Defaults options = common();
+            var local = new Defaults(
+                    endpoints, new Login(false, "", ""), options.table(), options.output(), options.timeout());
+            return Prompt.run(io(), local);
         }
     }
 
-    private void sayReady(Path data, double seconds, String endpoints) {
+    private void printReady(Path data, double seconds, String endpoints) {
         String removed = dataDir == null ? " (removed at the end)" : "";
-        surroundings()
-                .err()
-                .printf(Locale.ROOT, "%s ready in %.1f s; data in %s%s%n", nodesText(), seconds, data, removed);
-        if (surroundings().terminal()) {
+        io().err()
+                .printf(
+                        Locale.ROOT,
+                        "%s ready in %.1f s; data in %s%s%n",
+                        Values.counted(nodes, "node"),
+                        seconds,
+                        data,
+                        removed);
+        if (io().terminal()) {
             String where = Defaults.of(Map.of()).endpoints().equals(NodePlan.HOST + ":" + basePort)
                     ? ""
                     : " --endpoints " + endpoints;
-            surroundings()
-                    .err()
+            io().err()
                     .println("'help' lists the commands, 'exit' stops the nodes; from another terminal: ./aitta" + where
                             + " COMMAND");
         }
-    }
-
-    private String nodesText() {
-        return nodes == 1 ? "1 node" : nodes + " nodes";
     }
 
     private Path dataDirectory() {
@@ -123,6 +137,11 @@ final class QuickstartCommand extends ClusterCommand {
         } catch (IOException e) {
             throw CommandFailed.badInput("--data-dir: a directory cannot be made there: " + ValueFiles.why(e));
         }
+    }
+
+    private String nodeOptions() {
+        boolean hasSpareProcessors = Runtime.getRuntime().availableProcessors() >= 2 * nodes;
+        return hasSpareProcessors ? NODE_OPTIONS : NODE_OPTIONS + QUICK_COMPILER;
     }
 
     private static List<String> concat(List<String> some, List<String> more) {
@@ -137,8 +156,10 @@ final class QuickstartCommand extends ClusterCommand {
                 "-XX:+UseSerialGC",
                 "-XX:+ExitOnOutOfMemoryError",
                 "-Xshare:auto",
-                // A small common pool would start a thread for every asynchronous stage of a CompletableFuture.
+                // If the common pool has only one thread, CompletableFuture starts a new thread for every asynchronous
+                // stage.
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4"));
+        command.addAll(HugePages.option());
         command.addAll(shared);
         Arrays.stream(javaOptions.split("\\s+")).filter(word -> !word.isEmpty()).forEach(command::add);
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), Aitta.class.getName()));

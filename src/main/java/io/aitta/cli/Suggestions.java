@@ -10,7 +10,7 @@ import org.jline.utils.Levenshtein;
  * Suggests names for an unknown word: names that differ from it by at most two typing errors, or that begin with it.
  */
 final class Suggestions {
-    private static final int MAX_SLIPS = 2;
+    private static final int MAX_TYPOS = 2;
     private static final int MAX = 3;
 
     private Suggestions() {}
@@ -27,6 +27,6 @@ final class Suggestions {
 
     private static boolean isClose(String typed, String name) {
         boolean begun = typed.length() >= 3 && name.startsWith(typed);
-        return begun || Levenshtein.distance(typed, name) <= Math.min(MAX_SLIPS, name.length() - 1);
+        return begun || Levenshtein.distance(typed, name) <= Math.min(MAX_TYPOS, name.length() - 1);
     }
 }

@@ -1,7 +1,7 @@
 package io.aitta.client;
 
+import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import com.google.protobuf.Message;
-import io.aitta.client.Exchange.Safety;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -17,8 +17,9 @@ import java.util.function.Function;
  * Connects the generated blocking stub of {@code aitta.v1.Admin} with this client, so that its calls have routing,
  * retries, a deadline and {@link AittaException}s. Thread-safe.
  *
- * <p>The call is sent when its request is complete, and the calling thread waits for the answer there. So the caller
- * gets an {@link AittaException}. A gRPC status would become a {@link io.grpc.StatusRuntimeException}.
+ * <p>{@code halfClose} sends the request and waits for the answer on the calling thread. An {@link AittaException} that
+ * is thrown there reaches the caller unchanged. A gRPC status would reach it as a {@link
+ * io.grpc.StatusRuntimeException}.
  */
 final class AdminChannel extends Channel {
     private final Calls calls;
@@ -57,9 +58,9 @@ final class AdminChannel extends Channel {
             @Override
             public void halfClose() {
                 var message = (Message) request;
-                var exchange = new Exchange.Single<>(
-                        method, safety(method, message), message.toBuilder(), Function.<R>identity());
-                R answer = calls.begin(exchange, timeout(options)).await();
+                var call = new RetryableCall.Single<>(
+                        method, idempotency(method, message), message.toBuilder(), Function.<R>identity());
+                R answer = calls.begin(call, timeout(options)).await();
                 listener.onMessage(answer);
                 listener.onClose(Status.OK, new Metadata());
             }
@@ -78,17 +79,13 @@ final class AdminChannel extends Channel {
                 : Duration.ofNanos(options.getDeadline().timeRemaining(TimeUnit.NANOSECONDS));
     }
 
-    /** The method's {@code idempotency_level} in the .proto file says it. A dry run changes nothing. */
-    private static Safety safety(MethodDescriptor<?, ?> method, Message request) {
+    /** Returns the method's {@code idempotency_level} from the .proto file. A dry run has no side effects. */
+    private static IdempotencyLevel idempotency(MethodDescriptor<?, ?> method, Message request) {
         var dryRun = request.getDescriptorForType().findFieldByName("dry_run");
         if (dryRun != null && (boolean) request.getField(dryRun)) {
-            return Safety.READ;
+            return IdempotencyLevel.NO_SIDE_EFFECTS;
         }
         var schema = (ProtoMethodDescriptorSupplier) method.getSchemaDescriptor();
-        return switch (schema.getMethodDescriptor().getOptions().getIdempotencyLevel()) {
-            case NO_SIDE_EFFECTS -> Safety.READ;
-            case IDEMPOTENT -> Safety.REPEATABLE;
-            case IDEMPOTENCY_UNKNOWN -> Safety.ONCE;
-        };
+        return schema.getMethodDescriptor().getOptions().getIdempotencyLevel();
     }
 }

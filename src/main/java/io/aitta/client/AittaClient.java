@@ -1,5 +1,7 @@
 package io.aitta.client;
 
+import io.aitta.client.transport.Credentials;
+import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Topology;
@@ -53,8 +55,7 @@ public final class AittaClient implements AutoCloseable {
                 2, 2, 5, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons("aitta-client-"));
         executor.allowCoreThreadTimeOut(true);
         timer = Executors.newSingleThreadScheduledExecutor(daemons("aitta-client-timer-"));
-        var unary = new GrpcTransport(executor, builder.credentials);
-        transport = builder.pipelining ? new PipelineTransport(unary, executor, timer) : unary;
+        transport = new Transport(builder.credentials, builder.pipelining, executor, timer);
         router = new Router(builder.endpoints, builder.zone, System::nanoTime);
         calls = new Calls(
                 transport,
@@ -69,7 +70,9 @@ public final class AittaClient implements AutoCloseable {
         return new Builder();
     }
 
-    /** The keys of a table. Nothing is sent yet: if there is no such table, the first call fails with TABLE_NOT_FOUND. */
+    /**
+     * The keys of a table. Nothing is sent yet. If the table does not exist, the first call fails with TABLE_NOT_FOUND.
+     */
     public AittaTable table(String name) {
         return new AittaTable(
                 new TableScope(name, calls, sessions, deadline, Consistency.TABLE_DEFAULT, Acknowledgement.QUORUM));
@@ -160,7 +163,7 @@ public final class AittaClient implements AutoCloseable {
 
         private Builder() {}
 
-        /** Some nodes of the cluster: {@code host:port}, with commas between them. The client finds the others itself. */
+        /** Some nodes of the cluster: {@code host:port}, separated by commas. The client finds the others itself. */
         public Builder endpoints(String commaSeparated) {
             return endpoints(Endpoint.parseList(commaSeparated));
         }
@@ -213,7 +216,7 @@ public final class AittaClient implements AutoCloseable {
             return this;
         }
 
-        /** See {@link #DEFAULT_RETRIES_PER_SECOND}. 0: no retries, except with another node if one cannot be reached. */
+        /** See {@link #DEFAULT_RETRIES_PER_SECOND}. 0: no retries, except if a node cannot be reached. */
         public Builder retriesPerSecond(int retriesPerSecond) {
             if (retriesPerSecond < 0) {
                 throw new IllegalArgumentException("retries a second cannot be " + retriesPerSecond);

@@ -5,10 +5,13 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 
 /**
  * The reason why a call did not succeed. After {@link Refused} and {@link Unavailable} nothing has changed. After {@link
- * OutcomeUnknown} the change may have been made, or may still be made.
+ * OutcomeUnknown} the change may have been made, or may still be made. The client throws these exceptions; the constructors are
+ * public so that tests of other code can throw them too.
  */
 public abstract sealed class AittaException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -23,13 +26,26 @@ public abstract sealed class AittaException extends RuntimeException {
         this.retryAfter = retryAfter;
     }
 
+    /**
+     * Returns the reason why a future has failed, without the exceptions in which {@link
+     * java.util.concurrent.CompletableFuture} wraps it. A failure of the client itself becomes an {@link OutcomeUnknown}.
+     */
+    public static AittaException of(Throwable failure) {
+        Throwable cause = failure;
+        while (cause.getCause() != null
+                && (cause instanceof CompletionException || cause instanceof ExecutionException)) {
+            cause = cause.getCause();
+        }
+        return cause instanceof AittaException known ? known : new OutcomeUnknown("the client failed: " + cause, cause);
+    }
+
     /** A stable word for programs, such as TABLE_NOT_FOUND. The message is for people. */
     public final String reason() {
         return reason;
     }
 
     /** The shortest pause before a retry; empty if a retry does not help. */
-    final Optional<Duration> retryAfter() {
+    public final Optional<Duration> retryAfter() {
         return Optional.ofNullable(retryAfter);
     }
 
@@ -62,7 +78,12 @@ public abstract sealed class AittaException extends RuntimeException {
         private final Kind kind;
         private final transient Map<String, String> metadata;
 
-        Refused(
+        /**
+         * @param retryAfter the shortest pause before a retry; null: a retry does not help
+         * @param metadata see {@link #metadata}
+         * @param cause null: there is none
+         */
+        public Refused(
                 Kind kind,
                 String reason,
                 String message,
@@ -74,7 +95,8 @@ public abstract sealed class AittaException extends RuntimeException {
             this.metadata = Map.copyOf(metadata);
         }
 
-        Refused(Kind kind, String reason, String message) {
+        /** A refusal after which a retry does not help. */
+        public Refused(Kind kind, String reason, String message) {
             this(kind, reason, message, null, Map.of(), null);
         }
 
@@ -117,16 +139,21 @@ public abstract sealed class AittaException extends RuntimeException {
         }
     }
 
-    /** Nothing has changed, and a later call can succeed. The client has tried again until the deadline or its retry limit. */
+    /**
+     * Nothing has changed, and a later call can succeed. The client has retried until the deadline or its retry limit.
+     */
     public static final class Unavailable extends AittaException {
         private static final long serialVersionUID = 1L;
 
-        /** @param retryAfter null: immediately */
-        Unavailable(String reason, String message, Duration retryAfter, Throwable cause) {
+        /**
+         * @param retryAfter the shortest pause before a retry; null: none
+         * @param cause null: there is none
+         */
+        public Unavailable(String reason, String message, Duration retryAfter, Throwable cause) {
             super(reason, message, retryAfter == null ? Duration.ZERO : retryAfter, cause);
         }
 
-        Unavailable(String reason, String message) {
+        public Unavailable(String reason, String message) {
             this(reason, message, Duration.ZERO, null);
         }
     }
@@ -135,11 +162,12 @@ public abstract sealed class AittaException extends RuntimeException {
     public static final class OutcomeUnknown extends AittaException {
         private static final long serialVersionUID = 1L;
 
-        OutcomeUnknown(String message, Throwable cause) {
+        /** @param cause null: there is none */
+        public OutcomeUnknown(String message, Throwable cause) {
             super("OUTCOME_UNKNOWN", message, Duration.ZERO, cause);
         }
 
-        OutcomeUnknown(String message) {
+        public OutcomeUnknown(String message) {
             this(message, null);
         }
     }

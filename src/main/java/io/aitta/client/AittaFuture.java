@@ -38,10 +38,7 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
         try {
             return get();
         } catch (ExecutionException e) {
-            if (e.getCause() instanceof AittaException failure) {
-                throw failure;
-            }
-            throw new IllegalStateException(e.getCause());
+            throw AittaException.of(e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new OutcomeUnknown("interrupted while waiting for the answer", e);

@@ -37,14 +37,14 @@ import java.util.stream.Stream;
  * when a majority of the replicas has forced it to disk. It is applied once, even if it had to be sent several times.
  */
 public final class AittaTable {
-    private static final MultiWriteExchange.Outcomes<MultiSetResponse, WriteOutcome> WRITE_OUTCOMES =
-            new MultiWriteExchange.Outcomes<>(
+    private static final MultiWriteCall.Outcomes<MultiSetResponse, WriteOutcome> WRITE_OUTCOMES =
+            new MultiWriteCall.Outcomes<>(
                     reply ->
                             reply.getWritesList().stream().map(Results::outcome).toList(),
                     outcome -> outcome instanceof WriteOutcome.Failed failed ? failed.error() : null,
                     WriteOutcome.Failed::new);
-    private static final MultiWriteExchange.Outcomes<MultiDeleteResponse, DeleteOutcome> DELETE_OUTCOMES =
-            new MultiWriteExchange.Outcomes<>(
+    private static final MultiWriteCall.Outcomes<MultiDeleteResponse, DeleteOutcome> DELETE_OUTCOMES =
+            new MultiWriteCall.Outcomes<>(
                     reply -> reply.getDeletesList().stream()
                             .map(Results::outcome)
                             .toList(),
@@ -67,12 +67,12 @@ public final class AittaTable {
         return new AittaTable(scope.withConsistency(consistency));
     }
 
-    /** The same table with another moment at which writes are answered. The default is {@link Acknowledgement#QUORUM}. */
+    /** The same table with another acknowledgement of writes. The default is {@link Acknowledgement#QUORUM}. */
     public AittaTable withAcknowledgement(Acknowledgement acknowledgement) {
         return new AittaTable(scope.withAcknowledgement(acknowledgement));
     }
 
-    /** Follows the changes that are made from now on. The first ones may be a little older. Close the feed after use. */
+    /** Follows all changes from now on. The first ones may be a little older. Close the feed after use. */
     public ChangeFeed watch(WatchTarget target) {
         return watch(target, ByteString.EMPTY);
     }
@@ -218,7 +218,7 @@ public final class AittaTable {
      * @return an outcome for each key, in the same order
      */
     public AittaFuture<List<ReadOutcome>> multiGet(List<ByteString> keys) {
-        return keys.isEmpty() ? AittaFuture.completed(List.of()) : scope.begin(new MultiGetExchange(scope, keys));
+        return keys.isEmpty() ? AittaFuture.completed(List.of()) : scope.begin(new MultiGetCall(scope, keys));
     }
 
     /**
@@ -252,7 +252,7 @@ public final class AittaTable {
         entries.forEach(
                 entry -> request.addEntries(message.setKey(entry.getKey()).setValue(entry.getValue())));
         var firstKey = entries.get(0).getKey();
-        return scope.begin(new MultiWriteExchange<>(
+        return scope.begin(new MultiWriteCall<>(
                 scope, KvGrpc.getMultiSetMethod(), firstKey, entries.size(), request, WRITE_OUTCOMES));
     }
 
@@ -267,7 +267,7 @@ public final class AittaTable {
             return AittaFuture.completed(List.of());
         }
         var request = MultiDeleteRequest.newBuilder().addAllKeys(keys);
-        return scope.begin(new MultiWriteExchange<>(
+        return scope.begin(new MultiWriteCall<>(
                 scope, KvGrpc.getMultiDeleteMethod(), keys.get(0), keys.size(), request, DELETE_OUTCOMES));
     }
 

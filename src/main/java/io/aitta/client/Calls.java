@@ -1,9 +1,10 @@
 package io.aitta.client;
 
+import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Refused;
 import io.aitta.client.AittaException.Unavailable;
-import io.aitta.client.Exchange.Safety;
+import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ReadConsistency;
@@ -15,12 +16,12 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
 /**
@@ -30,7 +31,7 @@ import java.util.function.Supplier;
 final class Calls {
     private static final long FIRST_BACKOFF_MILLIS = 20;
     private static final long LAST_BACKOFF_MILLIS = 500;
-    /** The minimum timeout of an attempt. Most attempts get half of the time left, so that a silent node cannot use it all. */
+    /** The minimum timeout of an attempt. Most get half of the time left, so that a silent node cannot use it all. */
     private static final long SHORTEST_TRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** With less time left there is no further attempt. It would time out and hide the error of the attempt before. */
@@ -46,6 +47,9 @@ final class Calls {
     private final SeenPositions seen = new SeenPositions(SeenPositions.MAX_POSITIONS);
     private final AtomicBoolean begun = new AtomicBoolean();
     private final AtomicBoolean refreshing = new AtomicBoolean();
+    /** The newest epoch of a table in any reply. Until the router has it, tables may have other partitions than it knows. */
+    private final AtomicLong newestTableEpoch = new AtomicLong();
+
     private volatile boolean closed;
 
     /** @param atFirst runs once, before the first call */
@@ -57,23 +61,25 @@ final class Calls {
         this.atFirst = atFirst;
     }
 
-    /** Begins a call. The future fails with nothing but an {@link AittaException}. */
-    <Q, R, T> AittaFuture<T> begin(Exchange<Q, R, T> exchange, Duration deadline) {
-        if (!begun.get() && begun.compareAndSet(false, true)) {
-            atFirst.run();
-        }
-        var run = new Run<>(exchange, System.nanoTime() + deadline.toNanos());
-        run.next();
-        return run.result;
+    /** Begins a call. If the future fails, it is always with an {@link AittaException}. */
+    <Q, R, T> AittaFuture<T> begin(RetryableCall<Q, R, T> call, Duration deadline) {
+        runAtFirst();
+        var attempts = new Attempts<>(call, System.nanoTime() + deadline.toNanos());
+        attempts.next();
+        return attempts.result;
     }
 
     /** Makes a stream that survives the loss of a node. It is not started yet. */
     <Q, R> FollowedStream<Q, R> follow(
             MethodDescriptor<Q, R> method, Supplier<Q> request, Router.Place place, FollowedStream.Handler<R> handler) {
+        runAtFirst();
+        return new FollowedStream<>(transport, router, timer, method, request, place, handler);
+    }
+
+    private void runAtFirst() {
         if (!begun.get() && begun.compareAndSet(false, true)) {
             atFirst.run();
         }
-        return new FollowedStream<>(transport, router, timer, method, request, place, handler);
     }
 
     /** Stops all calls. Those in flight end at their next step. */
@@ -108,41 +114,41 @@ final class Calls {
                 : asked.level();
     }
 
-    private Router.Reach reach(Exchange<?, ?, ?> exchange) {
-        if (exchange.consistency == null) {
-            return Router.Reach.PRIMARY;
+    private Router.Preference preference(RetryableCall<?, ?, ?> call) {
+        if (call.consistency == null) {
+            return Router.Preference.PRIMARY;
         }
-        ReadConsistency level = level(exchange.place.table(), exchange.consistency);
+        ReadConsistency level = level(call.place.table(), call.consistency);
         return level == ReadConsistency.SESSION || level == ReadConsistency.EVENTUAL
-                ? Router.Reach.NEAREST
-                : Router.Reach.PRIMARY;
+                ? Router.Preference.NEAREST
+                : Router.Preference.PRIMARY;
     }
 
-    private RequestHeader header(Exchange<?, ?, ?> exchange) {
+    private RequestHeader header(RetryableCall<?, ?, ?> call) {
         var header = RequestHeader.newBuilder().setEpoch(router.epoch());
-        if (exchange.ticket != null) {
-            header.setSession(exchange.ticket.stamp());
-            if (exchange.acknowledgement == Acknowledgement.FAST) {
+        if (call.ticket != null) {
+            header.setSession(call.ticket.stamp());
+            if (call.acknowledgement == Acknowledgement.FAST) {
                 header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.FAST);
             }
         }
-        if (exchange.consistency != null && followsPositions(exchange.place.table(), exchange.consistency)) {
-            String table = exchange.place.table();
-            int partitions = router.partitions(table);
-            seen.addTo(header, table, partitions == 0 ? null : exchange.partitions(partitions));
+        if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {
+            String table = call.place.table();
+            int partitions = header.getEpoch() < newestTableEpoch.get() ? 0 : router.partitions(table);
+            seen.addTo(header, table, partitions == 0 ? null : call.partitions(partitions));
         }
         return header.build();
     }
 
     private void learn(ResponseHeader header, Router.Place place) {
         if (header == null) {
-            return;
+            return; // the call was not about keys
         }
-        if (place != null) {
-            seen.learn(place.table(), header.getPositionsList());
-        }
+        seen.learn(place.table(), header.getPositionsList());
         if (header.getEpoch() > router.epoch()) {
-            if (header.hasRoute() && place != null) {
+            header.getPositionsList()
+                    .forEach(position -> newestTableEpoch.accumulateAndGet(position.getTableEpoch(), Math::max));
+            if (header.hasRoute()) {
                 router.learn(place.table(), header.getRoute());
             }
             refresh();
@@ -150,14 +156,14 @@ final class Calls {
     }
 
     /**
-     * Fetches the topology in the background, one fetch at a time, because the watch may follow a node that lags. After a
-     * failure, the next reply starts another fetch.
+     * Fetches the topology in the background, because the node that sends changes of the topology may lag behind. Only
+     * one fetch runs at a time. If it fails, the next reply can start another one.
      */
     private void refresh() {
         if (closed || !refreshing.compareAndSet(false, true)) {
             return;
         }
-        Endpoint node = router.pick(null, Router.Reach.PRIMARY, Set.of());
+        Endpoint node = router.pick(null, Router.Preference.PRIMARY, Set.of());
         var request = GetTopologyRequest.getDefaultInstance();
         transport
                 .call(node, AdminGrpc.getGetTopologyMethod(), request, REFRESH_TIMEOUT, false)
@@ -166,7 +172,7 @@ final class Calls {
                     if (failure == null) {
                         learn(topology);
                     } else {
-                        router.health().failed(node);
+                        router.stats().failed(node);
                     }
                 });
     }
@@ -178,22 +184,22 @@ final class Calls {
     }
 
     /** The attempts of one call. Each begins after the end of the one before, so no lock is needed. */
-    private final class Run<Q, R, T> {
+    private final class Attempts<Q, R, T> {
         final AittaFuture<T> result = new AittaFuture<>();
-        private final Exchange<Q, R, T> exchange;
+        private final RetryableCall<Q, R, T> call;
         private final long deadlineNanos;
-        private final Router.Reach reach;
+        private final Router.Preference preference;
         /** The nodes that were tried in this round. When all were tried, a new round begins. */
         private Set<Endpoint> tried = Set.of();
 
         private int tries;
-        /** Whether an attempt without a reply may have been executed. */
+        /** Whether a node may have executed an attempt that got no reply. */
         private boolean doubted;
 
-        Run(Exchange<Q, R, T> exchange, long deadlineNanos) {
-            this.exchange = exchange;
+        Attempts(RetryableCall<Q, R, T> call, long deadlineNanos) {
+            this.call = call;
             this.deadlineNanos = deadlineNanos;
-            this.reach = reach(exchange);
+            this.preference = preference(call);
         }
 
         void next() {
@@ -203,22 +209,21 @@ final class Calls {
             }
             long now = System.nanoTime();
             Endpoint node = pick();
-            boolean changes = exchange.safety != Safety.READ;
+            boolean changes = call.idempotency != IdempotencyLevel.NO_SIDE_EFFECTS;
             transport
-                    .call(node, exchange.method, exchange.request(header(exchange)), patience(node, now), changes)
+                    .call(node, call.method, call.request(header(call)), attemptTimeout(node, now), changes)
                     .whenComplete((reply, failure) -> {
                         try {
                             if (failure == null) {
                                 answered(node, reply, now);
                             } else {
-                                note(node);
-                                failed(node, asAittaException(failure));
+                                markTried(node);
+                                failed(node, AittaException.of(failure));
                             }
                         } catch (RuntimeException e) {
                             // Otherwise a bug in the client would leave the caller waiting forever.
-                            exchange.end();
-                            result.completeExceptionally(
-                                    e instanceof AittaException ? e : new OutcomeUnknown("the client failed: " + e, e));
+                            call.end();
+                            result.completeExceptionally(AittaException.of(e));
                         }
                     });
         }
@@ -228,40 +233,40 @@ final class Calls {
                 tried.clear();
             }
             tries++;
-            return router.pick(exchange.place, reach, tried);
+            return router.pick(call.place, preference, tried);
         }
 
         /**
          * Returns the timeout of one attempt. A node that has not answered lately gets a short one at first, so that a few
          * silent nodes do not use up the deadline.
          */
-        private Duration patience(Endpoint node, long now) {
+        private Duration attemptTimeout(Endpoint node, long now) {
             long left = Math.max(1, deadlineNanos - now);
-            if (exchange.safety == Safety.ONCE) {
+            if (call.idempotency == IdempotencyLevel.IDEMPOTENCY_UNKNOWN) {
                 return Duration.ofNanos(left);
             }
-            long some = router.health().isAnswering(node) ? left / 2 : SHORTEST_TRY_NANOS * tries;
+            long some = router.stats().isAnswering(node) ? left / 2 : SHORTEST_TRY_NANOS * tries;
             return Duration.ofNanos(Math.min(left, Math.max(SHORTEST_TRY_NANOS, Math.min(some, left / 2))));
         }
 
         /** Creates the set only when it is needed, because most calls succeed at the first attempt. */
-        private void note(Endpoint node) {
+        private void markTried(Endpoint node) {
             tried = tried.isEmpty() ? new HashSet<>() : tried;
             tried.add(node);
         }
 
         private void answered(Endpoint node, R reply, long startedNanos) {
-            router.health().answered(node);
-            if (reach == Router.Reach.NEAREST) {
-                router.health().took(node, System.nanoTime() - startedNanos);
+            router.stats().answered(node);
+            if (preference == Router.Preference.NEAREST) {
+                router.stats().took(node, System.nanoTime() - startedNanos);
             }
-            learn(exchange.header(reply), exchange.place);
-            Optional<AittaException> again = exchange.absorb(reply, doubted);
+            learn(call.header(reply), call.place);
+            Optional<AittaException> again = call.absorb(reply, doubted);
             if (again.isEmpty()) {
-                exchange.end();
-                result.complete(exchange.result());
+                call.end();
+                result.complete(call.result());
             } else {
-                note(node);
+                markTried(node);
                 retry(again.get());
             }
         }
@@ -269,7 +274,7 @@ final class Calls {
         private void failed(Endpoint node, AittaException error) {
             boolean silent = error instanceof OutcomeUnknown || error.reason().equals("DEADLINE_EXCEEDED");
             if (silent || isGone(error)) {
-                router.health().failed(node);
+                router.stats().failed(node);
             }
             doubted |= error instanceof OutcomeUnknown;
             if (!(error instanceof Refused)) {
@@ -279,13 +284,15 @@ final class Calls {
         }
 
         private void retry(AittaException error) {
-            boolean forgotten = exchange.ticket != null && exchange.ticket.expiredBy(error);
-            if (forgotten && !doubted && exchange.ticket.renew()) {
+            boolean isSessionOver = call.ticket != null && call.ticket.isOver(error);
+            if (isSessionOver && !doubted && call.ticket.renew()) {
                 next();
                 return;
             }
-            boolean safe = exchange.safety != Safety.ONCE || !doubted;
-            if (error.retryAfter().isEmpty() || !safe) {
+            boolean safe = call.idempotency != IdempotencyLevel.IDEMPOTENCY_UNKNOWN || !doubted;
+            // If one partition has forgotten the session, another try in it cannot finish the write either.
+            boolean isForgotten = isSessionOver && error instanceof OutcomeUnknown;
+            if (error.retryAfter().isEmpty() || isForgotten || !safe) {
                 giveUp(error);
                 return;
             }
@@ -307,23 +314,18 @@ final class Calls {
             }
         }
 
-        /** Returns whether another node can be tried immediately, because only this node is unavailable. */
+        /** Returns whether only this node is unavailable, so that another one can be tried immediately. */
         private static boolean isGone(AittaException error) {
             return error.reason().equals("UNREACHABLE") || error.reason().equals("STOPPING");
         }
 
         private void giveUp(AittaException why) {
-            exchange.end();
+            call.end();
             try {
-                result.complete(exchange.giveUp(doubted ? why.afterLostTry() : why, doubted));
+                result.complete(call.giveUp(doubted ? why.afterLostTry() : why, doubted));
             } catch (AittaException e) {
                 result.completeExceptionally(e);
             }
         }
-    }
-
-    private static AittaException asAittaException(Throwable failure) {
-        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
-        return cause instanceof AittaException known ? known : new OutcomeUnknown("the client failed: " + cause, cause);
     }
 }

@@ -28,7 +28,6 @@ public record Change(
         Instant orderedAt,
         int partition,
         long index) {
-    /** The kinds of changes. */
     public enum Kind {
         /** The key has a new value. */
         SET,

@@ -18,7 +18,7 @@ import java.util.function.Consumer;
 
 /**
  * The changes of a table, as they happen: each at least once, and those of one key in their order. When a node is lost, the
- * feed goes on with another. It reads only a few answers of about 256 KiB ahead, so that a slow reader needs no memory.
+ * feed goes on with another. It reads only a few answers of about 256 KiB ahead, so a slow reader needs little memory.
  *
  * <pre>{@code
  * AittaTable users = client.table("default");
@@ -52,8 +52,8 @@ public final class ChangeFeed implements AutoCloseable {
     private volatile ByteString received;
     /** The place in the feed after the changes that were handed out. */
     private ByteString handedOut;
-    /** Completed with the next changes; null: no caller waits. */
-    private CompletableFuture<List<Change>> waiting;
+    /** Completed when there are changes; null: no caller waits. */
+    private CompletableFuture<Void> waiting;
     /** Why the feed has failed; null: it has not. */
     private AittaException failure;
 
@@ -76,27 +76,40 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Returns the next changes, at least one, as soon as there are any. Does not block.
+     * Returns the next changes, at least one, as soon as there are any. Does not block. If the feed fails, callbacks get the reason
+     * with {@link AittaException#of}.
      *
      * @throws IllegalStateException if another caller is waiting for changes
      */
     public CompletionStage<List<Change>> next() {
-        List<Change> ready;
-        synchronized (this) {
-            if (waiting != null) {
-                throw new IllegalStateException("another caller is already waiting for the next changes");
-            }
-            if (batches.isEmpty()) {
-                if (failure != null) {
-                    return CompletableFuture.failedFuture(failure);
+        return arrival().thenCompose(arrived -> {
+            List<Change> ready;
+            synchronized (this) {
+                if (batches.isEmpty()) {
+                    // Another caller has taken the changes.
+                    return next();
                 }
-                waiting = new CompletableFuture<>();
-                return waiting;
+                ready = handOutBatch();
             }
-            ready = handOutBatch();
+            stream.request(1);
+            return CompletableFuture.completedStage(ready);
+        });
+    }
+
+    /** Completes when there are changes to hand out. Fails when the feed has failed and there are none. */
+    private synchronized CompletionStage<Void> arrival() {
+        if (waiting != null) {
+            throw new IllegalStateException("another caller is already waiting for the next changes");
         }
-        stream.request(1);
-        return CompletableFuture.completedFuture(ready);
+        if (!batches.isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        if (failure != null) {
+            return CompletableFuture.failedStage(failure);
+        }
+        waiting = new CompletableFuture<>();
+        // The caller cannot complete this stage. Otherwise, a caller that stops waiting would lose the changes.
+        return waiting.minimalCompletionStage();
     }
 
     /** Waits for the next change. An interrupt ends this with {@link Unavailable}. */
@@ -155,35 +168,39 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Gives every change to a listener, on a thread of the client. A listener that blocks holds up the feed.
+     * Gives every change to a listener, on a thread of the client. The listener must not block it, because other feeds and calls need
+     * it too.
      *
      * @return fails when the feed fails. If the listener throws, the feed is closed and this fails with the same exception
      */
     public CompletionStage<Void> forEach(Consumer<Change> listener) {
         var end = new CompletableFuture<Void>();
-        handOn(listener, end);
+        deliver(listener, end);
         return end;
     }
 
     /** This is a loop, because recursion would fill the stack when many changes are available immediately. */
-    private void handOn(Consumer<Change> listener, CompletableFuture<Void> end) {
+    private void deliver(Consumer<Change> listener, CompletableFuture<Void> end) {
         boolean mine = true;
         while (mine && !end.isDone()) {
             // The loop and the callback run at the same time. The one that ends last goes on.
             var first = new AtomicBoolean(true);
-            next().whenComplete((changes, failed) -> {
+            arrival().whenComplete((arrived, failed) -> {
                 try {
                     if (failed == null) {
-                        changes.forEach(listener);
+                        // One by one, because the listener may keep the token after each change.
+                        for (var next = poll(Duration.ZERO); next.isPresent(); next = poll(Duration.ZERO)) {
+                            listener.accept(next.get());
+                        }
                     } else {
-                        end.completeExceptionally(failed);
+                        end.completeExceptionally(AittaException.of(failed));
                     }
                 } catch (RuntimeException thrown) {
                     close();
                     end.completeExceptionally(thrown);
                 }
                 if (!first.compareAndSet(true, false)) {
-                    handOn(listener, end);
+                    deliver(listener, end);
                 }
             });
             mine = !first.compareAndSet(true, false);
@@ -206,7 +223,7 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     private void fail(AittaException why) {
-        CompletableFuture<List<Change>> waited;
+        CompletableFuture<Void> waited;
         synchronized (this) {
             if (failure == null) {
                 failure = why;
@@ -227,22 +244,21 @@ public final class ChangeFeed implements AutoCloseable {
         public void next(WatchResponse answer) {
             var changes = new ArrayList<Change>(answer.getEventsCount());
             answer.getEventsList().forEach(event -> changes.add(Change.of(event)));
-            CompletableFuture<List<Change>> waited;
+            CompletableFuture<Void> waited = null;
             synchronized (ChangeFeed.this) {
                 take(answer.getToken(), changes);
-                waited = changes.isEmpty() ? null : waiting;
-                if (waited != null) {
+                if (!changes.isEmpty()) {
+                    waited = waiting;
                     waiting = null;
-                    handOutBatch();
                 }
                 ChangeFeed.this.notifyAll();
             }
             standing.complete(null);
-            if (changes.isEmpty() || waited != null) {
+            if (changes.isEmpty()) {
                 stream.request(1);
             }
             if (waited != null) {
-                waited.complete(changes);
+                waited.complete(null);
             }
         }
 

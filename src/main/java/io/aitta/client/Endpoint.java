@@ -14,7 +14,7 @@ import java.util.List;
 public record Endpoint(String host, int port) {
     public Endpoint {
         if (host.isBlank() || port < 1 || port > 65_535 || !isHost(host)) {
-            throw new IllegalArgumentException("no endpoint: '" + host + ":" + port + "', expected HOST:PORT");
+            throw new IllegalArgumentException("not an endpoint: '" + host + ":" + port + "', expected HOST:PORT");
         }
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import io.aitta.client.transport.Transport;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
 import java.util.Set;
@@ -41,7 +42,7 @@ final class FollowedStream<Q, R> {
     private final Handler<R> handler;
 
     private Connection connection;
-    /** The number of answers that were requested and have not arrived. */
+    /** The number of answers that were requested and not handled yet. */
     private int wanted;
 
     private int failures;
@@ -70,18 +71,9 @@ final class FollowedStream<Q, R> {
     }
 
     /** Opens the stream. Answers arrive only after {@link #request}. */
-    void start() {
-        if (timer.isShutdown()) {
-            close();
-            handler.closed();
-        } else {
-            connect();
-        }
-    }
-
-    private synchronized void connect() {
+    synchronized void start() {
         if (!stopped) {
-            connection = new Connection(router.pick(place, Router.Reach.NEAREST, Set.of()));
+            connection = new Connection(router.pick(place, Router.Preference.NEAREST, Set.of()));
             connection.stream = transport.open(connection.node, method, request.get(), connection);
             if (wanted > 0) {
                 connection.stream.request(wanted);
@@ -105,13 +97,13 @@ final class FollowedStream<Q, R> {
         }
     }
 
-    private synchronized boolean received(Connection from) {
-        if (from != connection) {
-            return false;
-        }
+    private synchronized boolean isOpen(Connection which) {
+        return which == connection;
+    }
+
+    private synchronized void handled() {
         wanted--;
         failures = 0;
-        return true;
     }
 
     private synchronized boolean lost(Connection which) {
@@ -142,9 +134,11 @@ final class FollowedStream<Q, R> {
 
         @Override
         public void next(R answer) {
-            if (received(this)) {
-                router.health().answered(node);
+            if (isOpen(this)) {
+                router.stats().answered(node);
                 handler.next(answer);
+                // If the handler throws, the stream breaks. The next one must then send another answer for this one.
+                handled();
             }
         }
 
@@ -153,7 +147,7 @@ final class FollowedStream<Q, R> {
             if (!lost(this)) {
                 return;
             }
-            router.health().failed(node);
+            router.stats().failed(node);
             if (handler.mayGoOn(why)) {
                 beginAgain();
             } else {

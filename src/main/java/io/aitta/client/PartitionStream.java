@@ -1,6 +1,7 @@
 package io.aitta.client;
 
 import io.aitta.client.AittaException.Unavailable;
+import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupPiece;
 import io.aitta.proto.v1.BackupPosition;
@@ -42,7 +43,7 @@ public final class PartitionStream implements AutoCloseable {
                 new Transport.StreamObserver<BackupPiece>() {
                     @Override
                     public void next(BackupPiece piece) {
-                        router.health().answered(node);
+                        router.stats().answered(node);
                         arrivals.add(new Arrival(piece, null));
                     }
 
@@ -73,12 +74,12 @@ public final class PartitionStream implements AutoCloseable {
             throw new Unavailable("INTERRUPTED", "interrupted while waiting for a partition");
         }
         if (arrival == null) {
-            router.health().failed(node);
+            router.stats().failed(node);
             throw new Unavailable("DEADLINE_EXCEEDED", node + " sent nothing for " + patience.toMillis() + " ms");
         }
         if (arrival.end() != null) {
             if (!(arrival.end() instanceof AittaException.Refused)) {
-                router.health().failed(node);
+                router.stats().failed(node);
             }
             // Later calls fail in the same way.
             arrivals.add(arrival);

@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.TransactionResult.Step;
+import io.aitta.client.transport.Failures;
 import io.aitta.proto.v1.DeleteResponse;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.KeyDelete;
@@ -24,8 +25,7 @@ final class Results {
 
     static Optional<VersionedValue> found(GetResponse reply) {
         return reply.getFound()
-                ? Optional.of(value(
-                        reply.getValue(), reply.getVersion(), reply.hasRemainingMillis(), reply.getRemainingMillis()))
+                ? Optional.of(value(reply.getValue(), reply.getVersion(), reply.getRemainingMillis()))
                 : Optional.empty();
     }
 
@@ -34,8 +34,7 @@ final class Results {
             return new ReadOutcome.Failed(Failures.of(read.getError()));
         }
         return read.getFound()
-                ? new ReadOutcome.Found(
-                        value(read.getValue(), read.getVersion(), read.hasRemainingMillis(), read.getRemainingMillis()))
+                ? new ReadOutcome.Found(value(read.getValue(), read.getVersion(), read.getRemainingMillis()))
                 : new ReadOutcome.Missing();
     }
 
@@ -53,8 +52,7 @@ final class Results {
 
     static Optional<TimeToLive> timeToLive(TimeToLiveResponse reply) {
         return reply.getFound()
-                ? Optional.of(new TimeToLive(
-                        reply.getVersion(), remaining(reply.hasRemainingMillis(), reply.getRemainingMillis())))
+                ? Optional.of(new TimeToLive(reply.getVersion(), remaining(reply.getRemainingMillis())))
                 : Optional.empty();
     }
 
@@ -75,11 +73,7 @@ final class Results {
         var entries = reply.getEntriesList().stream()
                 .map(entry -> new ScanEntry(
                         entry.getKey(),
-                        value(
-                                entry.getValue(),
-                                entry.getVersion(),
-                                entry.hasRemainingMillis(),
-                                entry.getRemainingMillis()),
+                        value(entry.getValue(), entry.getVersion(), entry.getRemainingMillis()),
                         entry.getFields()))
                 .toList();
         return new ScanPage(entries, reply.getCursor());
@@ -100,11 +94,8 @@ final class Results {
             case GET ->
                 new Step.Got(
                         result.getExisted()
-                                ? Optional.of(value(
-                                        result.getValue(),
-                                        result.getVersion(),
-                                        result.hasRemainingMillis(),
-                                        result.getRemainingMillis()))
+                                ? Optional.of(
+                                        value(result.getValue(), result.getVersion(), result.getRemainingMillis()))
                                 : Optional.empty());
             case SET -> new Step.Set(result.getExisted(), result.getVersion());
             case DELETE -> new Step.Deleted(result.getExisted());
@@ -116,21 +107,18 @@ final class Results {
         };
     }
 
-    private static Optional<VersionedValue> previous(boolean told, PreviousValue previous) {
-        return told
-                ? Optional.of(value(
-                        previous.getValue(),
-                        previous.getVersion(),
-                        previous.hasRemainingMillis(),
-                        previous.getRemainingMillis()))
+    private static Optional<VersionedValue> previous(boolean present, PreviousValue previous) {
+        return present
+                ? Optional.of(value(previous.getValue(), previous.getVersion(), previous.getRemainingMillis()))
                 : Optional.empty();
     }
 
-    private static VersionedValue value(ByteString bytes, long version, boolean expires, long remainingMillis) {
-        return new VersionedValue(bytes, version, remaining(expires, remainingMillis));
+    private static VersionedValue value(ByteString bytes, long version, long remainingMillis) {
+        return new VersionedValue(bytes, version, remaining(remainingMillis));
     }
 
-    private static Optional<Duration> remaining(boolean expires, long millis) {
-        return expires ? Optional.of(Duration.ofMillis(millis)) : Optional.empty();
+    /** @param millis 0, the default of an absent field: never. Nodes round up, so no remaining time is 0 */
+    private static Optional<Duration> remaining(long millis) {
+        return millis == 0 ? Optional.empty() : Optional.of(Duration.ofMillis(millis));
     }
 }

@@ -28,7 +28,7 @@ final class Router {
     record Place(String table, byte[] key) {}
 
     /** The replicas that may answer. */
-    enum Reach {
+    enum Preference {
         PRIMARY,
         NEAREST
     }
@@ -39,17 +39,20 @@ final class Router {
         final ReadConsistency defaultConsistency;
         /** The primary of each partition; null: unknown. Replies can change single ones between two topologies. */
         final AtomicReferenceArray<Endpoint> primaries;
-        /** The replicas of each partition that are up and serve reads, those in the client's zone first. */
-        final Endpoint[][] replicas;
-        /** The number of {@link #replicas} in the client's zone, for each partition. */
-        final int[] near;
+        /**
+         * The replicas of each partition that are up, serve reads, and are in the client's zone. If the client has no
+         * zone, all are here.
+         */
+        final Endpoint[][] near;
+        /** The same for replicas in other zones. */
+        final Endpoint[][] far;
 
         TableView(int partitions, ReadConsistency defaultConsistency) {
             this.partitions = partitions;
             this.defaultConsistency = defaultConsistency;
             this.primaries = new AtomicReferenceArray<>(partitions);
-            this.replicas = new Endpoint[partitions][0];
-            this.near = new int[partitions];
+            this.near = new Endpoint[partitions][0];
+            this.far = new Endpoint[partitions][0];
         }
     }
 
@@ -59,7 +62,7 @@ final class Router {
     private final List<Endpoint> given;
     private final String zone;
     private final LongSupplier nanos;
-    private final NodeHealth health;
+    private final NodeStats stats;
     private volatile View view;
 
     /**
@@ -71,7 +74,7 @@ final class Router {
         this.given = List.copyOf(given);
         this.zone = zone;
         this.nanos = nanos;
-        this.health = new NodeHealth(nanos);
+        this.stats = new NodeStats(nanos);
         this.view = new View(0, Map.of(), all(List.of()));
     }
 
@@ -98,14 +101,16 @@ final class Router {
      * @param place null: any node
      * @param tried the nodes that this call has tried; if these are all, they are tried again
      */
-    Endpoint pick(Place place, Reach reach, Set<Endpoint> tried) {
+    Endpoint pick(Place place, Preference preference, Set<Endpoint> tried) {
         View known = view;
         long now = nanos.getAsLong();
         TableView table = place == null ? null : known.tables.get(place.table);
         Endpoint wanted = null;
         if (table != null) {
             int partition = KeyHash.partitionOf(place.key, table.partitions);
-            wanted = reach == Reach.NEAREST ? nearest(table, partition, tried, now) : table.primaries.get(partition);
+            wanted = preference == Preference.NEAREST
+                    ? nearest(table, partition, tried, now)
+                    : table.primaries.get(partition);
         }
         return best(known.all, wanted, tried, now);
     }
@@ -128,8 +133,8 @@ final class Router {
         return false;
     }
 
-    NodeHealth health() {
-        return health;
+    NodeStats stats() {
+        return stats;
     }
 
     /** Notes the primary of a partition, as a reply named it. */
@@ -172,7 +177,7 @@ final class Router {
             }
         }
         view = new View(topology.getEpoch(), tables, all(up));
-        health.forgetOthersThan(Set.of(view.all));
+        stats.forgetOthersThan(Set.of(view.all));
     }
 
     /** A node that is being drained serves requests until its last replica has moved. */
@@ -202,26 +207,22 @@ final class Router {
                 (zone.isEmpty() || zone.equals(node.getZone()) ? near : far).add(endpoint);
             }
         }
-        table.near[number] = near.size();
-        near.addAll(far);
-        table.replicas[number] = near.toArray(Endpoint[]::new);
+        table.near[number] = near.toArray(Endpoint[]::new);
+        table.far[number] = far.toArray(Endpoint[]::new);
     }
 
     private Endpoint nearest(TableView table, int partition, Set<Endpoint> tried, long now) {
-        Endpoint[] replicas = table.replicas[partition];
-        int near = table.near[partition];
-        Endpoint found = fastest(replicas, 0, near, tried, now);
-        return found != null ? found : fastest(replicas, near, replicas.length, tried, now);
+        Endpoint found = fastest(table.near[partition], tried, now);
+        return found != null ? found : fastest(table.far[partition], tried, now);
     }
 
     /** Returns the fastest good node, chosen at random among equals to spread reads; null if there is none. */
-    private Endpoint fastest(Endpoint[] nodes, int from, int to, Set<Endpoint> tried, long now) {
-        int count = to - from;
+    private Endpoint fastest(Endpoint[] nodes, Set<Endpoint> tried, long now) {
         Endpoint found = null;
-        int start = count > 1 ? ThreadLocalRandom.current().nextInt(count) : 0;
-        for (int i = 0; i < count; i++) {
-            Endpoint node = nodes[from + (start + i) % count];
-            if (faults(node, tried, now) == 0 && (found == null || health.isClearlyFaster(node, found, now))) {
+        int start = nodes.length > 1 ? ThreadLocalRandom.current().nextInt(nodes.length) : 0;
+        for (int i = 0; i < nodes.length; i++) {
+            Endpoint node = nodes[(start + i) % nodes.length];
+            if (faults(node, tried, now) == 0 && (found == null || stats.isClearlyFaster(node, found, now))) {
                 found = node;
             }
         }
@@ -243,9 +244,9 @@ final class Router {
         return best;
     }
 
-    /** Returns 0 for a good node. That this call has tried it counts more than that it has failed lately. */
+    /** Returns 0 for a good node. A node that this call has tried is worse than one that has only failed lately. */
     private int faults(Endpoint node, Set<Endpoint> tried, long now) {
-        return (tried.contains(node) ? 2 : 0) + (health.isSuspect(node, now) ? 1 : 0);
+        return (tried.contains(node) ? 2 : 0) + (stats.isSuspect(node, now) ? 1 : 0);
     }
 
     private Endpoint[] all(List<Endpoint> up) {

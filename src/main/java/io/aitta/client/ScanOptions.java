@@ -52,7 +52,7 @@ public final class ScanOptions {
         return new ScanOptions(request.toBuilder(), limit, (int) positive("a page's size", pageSize));
     }
 
-    /** Begins the request of a page, which never has more entries than fit into it, however large the limit is. */
+    /** Begins the request of one page. It never asks for more entries than the whole scan may return. */
     ScanRequest.Builder request() {
         return request.toBuilder().setLimit(Math.min(limit, pageSize));
     }

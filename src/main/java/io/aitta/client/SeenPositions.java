@@ -4,9 +4,11 @@ import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
-import java.util.HashMap;
+import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BinaryOperator;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -17,17 +19,14 @@ final class SeenPositions {
     /** The maximum number of partitions that are remembered. See {@link #isFull}. */
     static final int MAX_POSITIONS = 65_536;
 
-    /**
-     * @param epoch the epoch in which the table was created. An earlier table of the same name had other indexes
-     * @param byPartition new partitions are added under the lock; the index of a known one is raised without it
-     */
-    private record TableSeen(long epoch, ConcurrentHashMap<Integer, Position> byPartition) {}
+    /** A table that was created again has a higher epoch, and its log indexes begin anew. */
+    private static final BinaryOperator<Position> NEWER = BinaryOperator.maxBy(
+            Comparator.comparingLong(Position::getTableEpoch).thenComparingLong(Position::getIndex));
+
+    private record Partition(String table, int number) {}
 
     private final int max;
-    private final ConcurrentHashMap<String, TableSeen> tables = new ConcurrentHashMap<>();
-    /** The number of positions in all tables: 0 to {@code max}. */
-    private int count;
-
+    private final ConcurrentHashMap<Partition, Position> positions = new ConcurrentHashMap<>();
     private volatile boolean full;
 
     SeenPositions(int max) {
@@ -42,32 +41,29 @@ final class SeenPositions {
     }
 
     /** Notes the positions of a reply. */
-    void learn(String table, List<Position> positions) {
-        for (int i = 0; i < positions.size(); i++) {
-            Position position = positions.get(i);
-            TableSeen seen = tables.get(table);
-            if (seen == null
-                    || seen.epoch != position.getTableEpoch()
-                    || !seen.byPartition.containsKey(position.getPartition())) {
-                add(table, position);
+    void learn(String table, List<Position> reply) {
+        for (Position position : reply) {
+            var partition = new Partition(table, position.getPartition());
+            if (positions.size() >= max && !positions.containsKey(partition)) {
+                full = true;
             } else {
-                raise(seen, position);
+                positions.merge(partition, position, NEWER);
             }
         }
     }
 
     /** Adds the positions of some partitions to a request. Null: all partitions. */
     void addTo(RequestHeader.Builder header, String table, IntStream partitions) {
-        TableSeen seen = tables.get(table);
-        if (seen == null) {
-            return;
-        }
         if (partitions == null) {
-            header.addAllSeen(seen.byPartition.values());
+            positions.forEach((partition, position) -> {
+                if (partition.table().equals(table)) {
+                    header.addSeen(position);
+                }
+            });
             return;
         }
-        partitions.forEach(partition -> {
-            Position position = seen.byPartition.get(partition);
+        partitions.forEach(number -> {
+            Position position = positions.get(new Partition(table, number));
             if (position != null) {
                 header.addSeen(position);
             }
@@ -75,42 +71,13 @@ final class SeenPositions {
     }
 
     /** Forgets the tables that a newer topology no longer has. */
-    synchronized void forgetOthersThan(Topology topology) {
-        var made = new HashMap<String, Long>();
-        for (Table table : topology.getTablesList()) {
-            made.put(table.getName(), table.getCreatedEpoch());
-        }
-        tables.entrySet().removeIf(entry -> {
-            TableSeen seen = entry.getValue();
-            boolean gone =
-                    seen.epoch <= topology.getEpoch() && made.getOrDefault(entry.getKey(), Long.MAX_VALUE) > seen.epoch;
-            count -= gone ? seen.byPartition.size() : 0;
-            return gone;
+    void forgetOthersThan(Topology topology) {
+        var created =
+                topology.getTablesList().stream().collect(Collectors.toMap(Table::getName, Table::getCreatedEpoch));
+        positions.entrySet().removeIf(entry -> {
+            long epoch = entry.getValue().getTableEpoch();
+            return epoch <= topology.getEpoch()
+                    && created.getOrDefault(entry.getKey().table(), Long.MAX_VALUE) > epoch;
         });
-    }
-
-    private synchronized void add(String table, Position position) {
-        TableSeen seen = tables.get(table);
-        if (seen != null && seen.epoch > position.getTableEpoch()) {
-            return; // a late reply of a table that is gone
-        }
-        if (seen == null || seen.epoch < position.getTableEpoch()) {
-            count -= seen == null ? 0 : seen.byPartition.size();
-            seen = new TableSeen(position.getTableEpoch(), new ConcurrentHashMap<>());
-            tables.put(table, seen);
-        }
-        if (!seen.byPartition.containsKey(position.getPartition())) {
-            if (count >= max) {
-                full = true;
-                return;
-            }
-            count++;
-        }
-        raise(seen, position);
-    }
-
-    private static void raise(TableSeen seen, Position position) {
-        seen.byPartition.merge(
-                position.getPartition(), position, (known, told) -> known.getIndex() >= told.getIndex() ? known : told);
     }
 }

@@ -1,17 +1,19 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Refused;
 import io.aitta.proto.v1.Session;
 import java.security.SecureRandom;
 import java.util.TreeSet;
 
 /**
- * The session of a client's writes. Nodes remember a session for a limited time. After SESSION_EXPIRED, later writes use a new
- * session. Thread-safe.
+ * The session of a client's writes. Nodes remember it for a limited time, and a limited number of outcomes. When a node takes no
+ * more writes in it, later writes use a new session. Thread-safe.
  */
 final class Sessions {
     private static final String EXPIRED = "SESSION_EXPIRED";
+    private static final String FULL = "SESSION_FULL";
 
     private WriteSession current = new WriteSession(System.currentTimeMillis());
 
@@ -22,7 +24,9 @@ final class Sessions {
 
     private synchronized void replace(WriteSession old, long notBeforeMillis) {
         if (current == old) {
-            current = new WriteSession(Math.max(System.currentTimeMillis(), notBeforeMillis));
+            // The clock of this machine may be late, and nodes refuse sessions that begin too early.
+            long earliest = Math.max(notBeforeMillis, old.startedMillis);
+            current = new WriteSession(Math.max(System.currentTimeMillis(), earliest));
         }
     }
 
@@ -30,6 +34,9 @@ final class Sessions {
     final class Ticket {
         private WriteSession session;
         private long sequence;
+        /** The oldest number without an answer when the write was last sent. */
+        private long acknowledgedBelow;
+
         private boolean renewed;
 
         private Ticket(WriteSession session) {
@@ -38,7 +45,9 @@ final class Sessions {
         }
 
         Session stamp() {
-            return session.stamp(sequence);
+            Session stamp = session.stamp(sequence);
+            acknowledgedBelow = stamp.getAcknowledgedBelow();
+            return stamp;
         }
 
         /** Releases the number. Call this when the write will not be sent again. */
@@ -46,13 +55,22 @@ final class Sessions {
             session.end(sequence);
         }
 
-        /** Returns whether this error is SESSION_EXPIRED. If so, later writes get a new session. */
-        boolean expiredBy(AittaException error) {
-            if (!(error instanceof Refused refused) || !refused.reason().equals(EXPIRED)) {
-                return false;
+        /**
+         * Returns whether a node takes no more writes in this session. Then later writes get a new one. Either the node has
+         * forgotten the session, or the session stays full because one of its writes has no answer yet.
+         */
+        boolean isOver(AittaException error) {
+            // If some partitions have done their part of a write, another one's refusal is only the cause.
+            Throwable refusal = error instanceof OutcomeUnknown ? error.getCause() : error;
+            if (refusal instanceof Refused refused && refused.reason().equals(EXPIRED)) {
+                replace(session, refused.sessionsFromMillis());
+                return true;
             }
-            replace(session, refused.sessionsFromMillis());
-            return true;
+            boolean staysFull = !renewed && error.reason().equals(FULL) && session.oldest() == acknowledgedBelow;
+            if (staysFull) {
+                replace(session, 0);
+            }
+            return staysFull;
         }
 
         /** Moves the write to the new session, once. The write must not have been applied. */
@@ -92,7 +110,10 @@ final class Sessions {
             this.startedMillis = startedMillis;
         }
 
-        /** Returns the number of a new write. End every number: the nodes remember all outcomes from the oldest one on. */
+        /**
+         * Returns the number of a new write. Call {@link #end} for every number: nodes remember all outcomes since the
+         * oldest number that has not ended.
+         */
         synchronized long begin() {
             open.add(++last);
             return last;
@@ -101,6 +122,11 @@ final class Sessions {
         /** Ends a number whose write will not be sent again. */
         synchronized void end(long sequence) {
             open.remove(sequence);
+        }
+
+        /** Returns the oldest number that has not ended. There must be one. */
+        synchronized long oldest() {
+            return open.first();
         }
 
         /** @param sequence a number that has not ended */

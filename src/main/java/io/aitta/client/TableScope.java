@@ -27,26 +27,21 @@ record TableScope(
         return new TableScope(table, calls, sessions, deadline, consistency, other);
     }
 
-    /** Returns the consistency that reads must ask for now. */
-    Consistency effectiveConsistency() {
-        return calls.effective(table, consistency);
-    }
-
     /**
      * Begins a call about one partition.
      *
      * @param key a key of this partition
-     * @param request only what is special to this method; see {@link Exchange}
+     * @param request only what is special to this method; see {@link RetryableCall}
      */
     <Q, R, T> AittaFuture<T> begin(
             MethodDescriptor<Q, R> method, ByteString key, Message.Builder request, Function<R, T> result) {
-        return begin(new Exchange.Single<>(this, method, key, request, result));
+        return begin(new RetryableCall.Single<>(this, method, key, request, result));
     }
 
     /** Begins a call about a range, which can have keys in every partition. */
     <Q, R, T> AittaFuture<T> begin(
             MethodDescriptor<Q, R> method, KeyRange range, Message.Builder request, Function<R, T> result) {
-        return begin(new Exchange.Single<>(this, method, range.nearKey(), request, result) {
+        return begin(new RetryableCall.Single<>(this, method, range.nearKey(), request, result) {
             @Override
             IntStream partitions(int count) {
                 return IntStream.range(0, count);
@@ -54,7 +49,7 @@ record TableScope(
         });
     }
 
-    <Q, R, T> AittaFuture<T> begin(Exchange<Q, R, T> exchange) {
-        return calls.begin(exchange, deadline);
+    <Q, R, T> AittaFuture<T> begin(RetryableCall<Q, R, T> call) {
+        return calls.begin(call, deadline);
     }
 }

@@ -1,5 +1,6 @@
 package io.aitta.client;
 
+import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Partition;
@@ -22,7 +23,7 @@ final class TopologyWatch implements AittaClient.Watch, FollowedStream.Handler<T
     private final Consumer<Topology> listener;
     private volatile long knownEpoch;
     /** The last topology from the current stream. Null before its first message, which is a whole topology. */
-    private volatile Topology told;
+    private volatile Topology last;
 
     /**
      * @param timer the watch ends when it is shut down
@@ -49,7 +50,7 @@ final class TopologyWatch implements AittaClient.Watch, FollowedStream.Handler<T
     @Override
     public void next(Topology message) {
         Topology topology = message.getBaseEpoch() == 0 ? message : apply(base(message), message);
-        told = topology;
+        last = topology;
         if (topology.getEpoch() > knownEpoch) {
             knownEpoch = topology.getEpoch();
             listener.accept(topology);
@@ -57,9 +58,12 @@ final class TopologyWatch implements AittaClient.Watch, FollowedStream.Handler<T
         stream.request(1);
     }
 
-    /** Throws if the changes do not follow the last topology. The next stream then begins with a whole one. */
+    /**
+     * Returns the topology to which the changes apply. Throws if it is not the last one. The next stream then begins
+     * with a whole topology.
+     */
     private Topology base(Topology changes) {
-        Topology base = told;
+        Topology base = last;
         if (base == null || base.getEpoch() != changes.getBaseEpoch()) {
             throw new IllegalStateException("the node sent changes since epoch " + changes.getBaseEpoch()
                     + ", but its last topology was of epoch " + (base == null ? 0 : base.getEpoch()));
@@ -69,7 +73,7 @@ final class TopologyWatch implements AittaClient.Watch, FollowedStream.Handler<T
 
     @Override
     public boolean mayGoOn(AittaException why) {
-        told = null;
+        last = null;
         return true;
     }
 

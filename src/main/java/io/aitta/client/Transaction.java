@@ -66,7 +66,7 @@ public final class Transaction {
             return when(ByteString.copyFromUtf8(key), condition);
         }
 
-        /** Adds operations that are done if all conditions hold, in this order. Each sees the results of those before it. */
+        /** Adds operations for the case that all conditions hold. Each sees the results of those before it. */
         public Builder then(Operation... operations) {
             for (Operation operation : operations) {
                 request.addThenOperations(operation.message());

@@ -16,18 +16,19 @@ public final class BindFailures {
             String message = String.valueOf(cause.getMessage());
             if (cause instanceof BindException && message.contains("in use")) {
                 return new NotAvailableException(
-                        where + "another process has this port; stop it, or choose another with " + flag, failure);
+                        where + "another process has this port; stop that process, or choose another port with " + flag,
+                        failure);
             }
             if (cause instanceof BindException && message.contains("ermission denied")) {
                 return new NotAvailableException(
-                        where + "ports below 1024 need privileges; choose another with " + flag, failure);
+                        where + "this process may not use ports below 1024; choose a higher port with " + flag,
+                        failure);
             }
             if (cause instanceof BindException
                     || cause instanceof UnknownHostException
                     || cause instanceof UnresolvedAddressException) {
                 return new ConfigException(
-                        where + "no network interface of this machine has this name or address; choose another with"
-                                + " --host",
+                        where + "this name or address does not belong to this machine; choose another with --host",
                         failure);
             }
         }

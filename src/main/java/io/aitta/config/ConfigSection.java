@@ -36,32 +36,24 @@ public final class ConfigSection {
 
     public int integer(String key, int min, int max) {
         String right = String.format(Locale.ROOT, "a whole number from %,d to %,d", min, max);
-        long value = read(key, right, root::getLong);
-        require(value >= min && value <= max, key, right);
-        return (int) value;
+        return between((long) min, (long) max, key, right, root::getLong).intValue();
     }
 
     public double number(String key, double min, double max) {
         String right = "a number from " + min + " to " + max;
-        double value = read(key, right, root::getDouble);
-        require(value >= min && value <= max, key, right);
-        return value;
+        return between(min, max, key, right, root::getDouble);
     }
 
     /** A size such as {@code 512 KiB}. */
     public int bytes(String key, int min, int max) {
         String right = String.format(Locale.ROOT, "a size from %,d to %,d bytes, such as \"512 KiB\"", min, max);
-        long value = read(key, right, root::getBytes);
-        require(value >= min && value <= max, key, right);
-        return (int) value;
+        return between((long) min, (long) max, key, right, root::getBytes).intValue();
     }
 
     /** A time such as {@code 5 s}. */
     public Duration duration(String key, Duration min, Duration max) {
         String right = "a time from " + spell(min) + " to " + spell(max) + ", such as \"" + spell(max) + "\"";
-        Duration value = read(key, right, root::getDuration);
-        require(value.compareTo(min) >= 0 && value.compareTo(max) <= 0, key, right);
-        return value;
+        return between(min, max, key, right, root::getDuration);
     }
 
     public List<String> strings(String key) {
@@ -75,6 +67,12 @@ public final class ConfigSection {
         if (!holds) {
             throw new ConfigException(describe(key) + ": must be " + right);
         }
+    }
+
+    private <T extends Comparable<T>> T between(T min, T max, String key, String right, Function<String, T> reader) {
+        T value = read(key, right, reader);
+        require(value.compareTo(min) >= 0 && value.compareTo(max) <= 0, key, right);
+        return value;
     }
 
     private <T> T read(String key, String right, Function<String, T> reader) {

@@ -7,15 +7,11 @@ import io.aitta.core.NodeId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
@@ -85,39 +81,26 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     private static FileChannel lock(Path directory) throws IOException {
-        FileChannel channel = FileChannel.open(
-                directory.resolve("lock"),
-                StandardOpenOption.CREATE,
-                StandardOpenOption.READ,
-                StandardOpenOption.WRITE);
-        try {
-            FileLock lock = channel.tryLock();
-            if (lock == null) {
-                throw inUse(directory, "process " + holder(channel));
-            }
-        } catch (OverlappingFileLockException heldHere) {
-            channel.close();
-            throw inUse(directory, "this process");
-        } catch (RuntimeException | IOException failure) {
-            channel.close();
-            throw failure;
-        }
+        Path file = directory.resolve("lock");
+        var channel = FileLocks.lock(
+                file,
+                byThisProcess -> new NotAvailableException("data directory " + directory + " is in use by "
+                        + (byThisProcess ? "this process" : "process " + holder(file))
+                        + "; stop it, or choose another directory with --data-dir"));
         channel.truncate(0);
-        channel.write(ascii(Long.toString(ProcessHandle.current().pid())), 0);
+        String pid = Long.toString(ProcessHandle.current().pid());
+        channel.write(ByteBuffer.wrap(pid.getBytes(StandardCharsets.US_ASCII)), 0);
         channel.force(true);
         return channel;
     }
 
-    private static NotAvailableException inUse(Path directory, String holder) {
-        return new NotAvailableException("data directory " + directory + " is in use by " + holder
-                + "; stop it, or choose another directory with --data-dir");
-    }
-
-    private static String holder(FileChannel channel) throws IOException {
-        ByteBuffer pid = ByteBuffer.allocate(20);
-        channel.read(pid, 0);
-        String digits = new String(pid.array(), 0, pid.position(), StandardCharsets.US_ASCII);
-        return digits.matches("[0-9]+") ? digits : "(not yet known)";
+    private static String holder(Path lockFile) {
+        try {
+            String pid = Files.readString(lockFile, StandardCharsets.ISO_8859_1);
+            return pid.matches("[0-9]+") ? pid : "(not yet known)";
+        } catch (IOException e) {
+            return "(unknown)";
+        }
     }
 
     private static NodeIdentity identity(Path directory, Optional<NodeId> wanted) throws IOException {
@@ -172,30 +155,12 @@ public final class DataDirectory implements AutoCloseable {
                 .put("nodeId", identity.nodeId().value())
                 .put("incarnation", identity.incarnation())
                 .toPrettyString();
-        Path partial = directory.resolve("node.json.partial");
-        try (FileChannel channel = FileChannel.open(
-                partial, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-            ByteBuffer bytes = ascii(json + "\n");
-            while (bytes.hasRemaining()) {
-                channel.write(bytes);
-            }
-            channel.force(true);
-        }
-        // The file is renamed when it is complete, and the directory is forced to disk too. So there is either a whole
-        // identity or none.
-        Files.move(partial, directory.resolve("node.json"), StandardCopyOption.ATOMIC_MOVE);
-        try (FileChannel entries = FileChannel.open(directory, StandardOpenOption.READ)) {
-            entries.force(true);
-        }
+        DurableFile.replace(directory.resolve("node.json"), (json + "\n").getBytes(StandardCharsets.US_ASCII));
         return identity;
     }
 
     private static NodeId newNodeId() {
         return new NodeId("n-" + HexFormat.of().toHexDigits(new SecureRandom().nextInt(1 << 24), 6));
-    }
-
-    private static ByteBuffer ascii(String text) {
-        return ByteBuffer.wrap(text.getBytes(StandardCharsets.US_ASCII));
     }
 
     private static String reason(Path path, IOException failure) {

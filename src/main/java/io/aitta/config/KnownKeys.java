@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import org.jline.utils.Levenshtein;
 
 /**
  * The valid configuration keys, which are those in reference.conf. Without this check, a misspelt key would be ignored, and
@@ -37,7 +38,7 @@ final class KnownKeys {
         for (var entry : given.entrySet()) {
             if (entry.getKey().equals(ROOT)) {
                 check(entry.getValue(), reference.get(ROOT), ROOT);
-            } else if (!reference.containsKey(entry.getKey()) && distance(entry.getKey(), ROOT) <= 2) {
+            } else if (!reference.containsKey(entry.getKey()) && Levenshtein.distance(entry.getKey(), ROOT) <= 2) {
                 throw unknown(entry.getKey(), originOf(entry.getValue()), Optional.of(ROOT));
             }
         }
@@ -75,8 +76,8 @@ final class KnownKeys {
     private Optional<String> nearest(String path) {
         int tolerable = Math.max(3, path.length() / 4);
         return paths.stream()
-                .min(Comparator.comparingInt(known -> distance(path, known)))
-                .filter(known -> distance(path, known) <= tolerable);
+                .min(Comparator.comparingInt(known -> Levenshtein.distance(path, known)))
+                .filter(known -> Levenshtein.distance(path, known) <= tolerable);
     }
 
     private void collect(ConfigObject section, String path) {
@@ -87,23 +88,5 @@ final class KnownKeys {
                 collect(inner, full);
             }
         });
-    }
-
-    /** Returns the Levenshtein distance. */
-    private static int distance(String from, String to) {
-        int[] row = new int[to.length() + 1];
-        for (int j = 0; j <= to.length(); j++) {
-            row[j] = j;
-        }
-        for (int i = 1; i <= from.length(); i++) {
-            int diagonal = row[0];
-            row[0] = i;
-            for (int j = 1; j <= to.length(); j++) {
-                int replaced = diagonal + (from.charAt(i - 1) == to.charAt(j - 1) ? 0 : 1);
-                diagonal = row[j];
-                row[j] = Math.min(replaced, 1 + Math.min(row[j], row[j - 1]));
-            }
-        }
-        return row[to.length()];
     }
 }

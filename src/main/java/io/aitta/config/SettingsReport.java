@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
  * Lists the settings of a node for people, with the places where they were set and without secrets. It answers the method
  * {@code GetConfig} of the service {@code Http}.
  *
- * @param config that the node runs with
+ * @param config the configuration of the running node
  */
 public record SettingsReport(Config config) {
     private static final String ROOT = "aitta";

@@ -22,12 +22,12 @@ public final class Sizes {
     /** The maximum size of the operations in one log entry, with their separators. A single operation may have this size. */
     public static final int BATCH = 800_000;
 
-    /** The maximum size of keys and values that a transaction writes. A key that is written twice counts twice. */
+    /** The maximum size of a transaction's changes, as they are stored. A key that is written twice counts twice. */
     public static final int TRANSACTION_CHANGES = 1_000_000;
 
     /**
      * When the operations of a log entry have changed this much data, the remaining ones are refused. Most batches change less.
-     * With one more operation of maximum size, the changes of the entry still fit into a message.
+     * With one more operation of maximum size ({@link #TRANSACTION_CHANGES}), the changes of the entry still fit into a message.
      */
     public static final int ENTRY_CHANGES = 640 << 10;
 

@@ -28,17 +28,17 @@ public final class Admission {
         this.limits = limits;
     }
 
-    LimitSettings limits() {
+    public LimitSettings limits() {
         return limits;
     }
 
     /** @throws Problem if there is no room */
-    Ticket request() {
+    public Ticket request() {
         return new Ticket(requests, limits.inFlightRequests(), "aitta.limits.in-flight-requests");
     }
 
     /** @throws Problem if there is no room */
-    Ticket stream() {
+    public Ticket stream() {
         return new Ticket(streams, limits.watchStreams(), "aitta.limits.watch-streams");
     }
 
@@ -48,7 +48,7 @@ public final class Admission {
      * @param stop called when the node stops; the session then ends when the calls that it has begun are answered
      * @throws Problem if there is no room
      */
-    Ticket pipeline(Consumer<Boolean> stop) {
+    public Ticket pipeline(Consumer<Boolean> stop) {
         var ticket = new Ticket(pipelines, limits.pipelineStreams(), "aitta.limits.pipeline-streams");
         sessions.add(stop);
         if (stopping) {
@@ -57,8 +57,8 @@ public final class Admission {
         return ticket;
     }
 
-    /** Forgets a session, admitted or not. */
-    void end(Consumer<Boolean> stop) {
+    /** Removes a session that has ended or was refused. */
+    public void end(Consumer<Boolean> stop) {
         sessions.remove(stop);
     }
 
@@ -68,7 +68,7 @@ public final class Admission {
      *
      * @throws Problem if there is no room
      */
-    void enter(int callBytes) {
+    public void enter(int callBytes) {
         if (stopping) {
             throw stopping();
         }
@@ -82,7 +82,10 @@ public final class Admission {
         }
     }
 
-    /** Admits a request if there is room now. For callers that wait and try again instead of refusing the request. */
+    /**
+     * Admits a request if there is room now, even after {@link #stop()}. The Redis port uses this: it waits for room
+     * instead of refusing requests, and answers all that have arrived before it closes.
+     */
     public boolean tryEnter(int requestBytes) {
         if (requests.incrementAndGet() > limits.inFlightRequests()) {
             requests.decrementAndGet();
@@ -95,14 +98,18 @@ public final class Admission {
         return true;
     }
 
-    /** @param callBytes as in {@link #enter} */
+    /**
+     * Ends a call or request that {@link #enter} or {@link #tryEnter} has admitted.
+     *
+     * @param callBytes the same size as there
+     */
     public void leave(int callBytes) {
         bytes.addAndGet(-callBytes);
         requests.decrementAndGet();
     }
 
     /** Refuses all further requests, and ends the sessions. */
-    void stop() {
+    public void stop() {
         stopping = true;
         sessions.forEach(session -> session.accept(true));
     }
@@ -127,7 +134,7 @@ public final class Admission {
         return pipelines.get();
     }
 
-    static Problem stopping() {
+    public static Problem stopping() {
         return Problem.of(ErrorReason.STOPPING, "this node is stopping; ask another one");
     }
 
@@ -138,8 +145,8 @@ public final class Admission {
                 .with("limit", limit);
     }
 
-    /** One place among the requests in flight. Closing returns it; closing again does nothing. */
-    final class Ticket implements AutoCloseable {
+    /** The admission of one request, stream or session. Closing it makes room for another; it may be closed twice. */
+    public final class Ticket implements AutoCloseable {
         private final AtomicInteger count;
         private final AtomicBoolean closed = new AtomicBoolean();
         private volatile int held;
@@ -156,11 +163,12 @@ public final class Admission {
         }
 
         /**
-         * Asks for room for the bytes of the request. At most once, by the thread that reads it.
+         * Counts the bytes of the request until this ticket is closed. Call this at most once, from the thread that
+         * reads the request.
          *
          * @throws Problem if there is no room
          */
-        void hold(int wanted) {
+        public void hold(int wanted) {
             if (bytes.addAndGet(wanted) > limits.inFlightBytes()) {
                 bytes.addAndGet(-wanted);
                 throw overloaded("aitta.limits.in-flight-bytes", limits.inFlightBytes());

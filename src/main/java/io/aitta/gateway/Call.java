@@ -14,12 +14,12 @@ public record Call(long deadlineNanos, CallFacts facts) {
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
     /** A call from another port, which is not counted among gRPC requests. */
-    public static Call inside(long deadlineNanos) {
+    public static Call ofOtherPort(long deadlineNanos) {
         return new Call(deadlineNanos, new CallFacts(null, Origin.UNKNOWN, System.nanoTime()));
     }
 
-    /** @throws Problem if the deadline is malformed, or the message comes compressed */
-    static Call of(HttpRequest request, GrpcSettings settings, CallFacts facts) {
+    /** @throws Problem if the deadline is malformed, or the message is compressed */
+    public static Call of(HttpRequest request, GrpcSettings settings, CallFacts facts) {
         long timeout = settings.defaultDeadline().toNanos();
         for (HttpHeader header : request.getHeaders()) {
             String name = header.lowercaseName();
@@ -28,7 +28,7 @@ public record Call(long deadlineNanos, CallFacts facts) {
             } else if (name.equals("grpc-encoding") && !header.value().equals("identity")) {
                 throw Problem.of(
                         ErrorReason.COMPRESSION_UNSUPPORTED,
-                        "messages compressed with '" + Text.shortened(header.value())
+                        "messages compressed with '" + SafeText.shortened(header.value())
                                 + "' are not supported; send them with grpc-encoding identity");
             }
         }
@@ -39,12 +39,12 @@ public record Call(long deadlineNanos, CallFacts facts) {
         return System.nanoTime() - deadlineNanos >= 0;
     }
 
-    long remainingNanos() {
+    public long remainingNanos() {
         return Math.max(0, deadlineNanos - System.nanoTime());
     }
 
     /** Reads a grpc-timeout header: 1 to 8 digits and a unit. */
-    static long nanos(String timeout) {
+    public static long nanos(String timeout) {
         int digits = timeout.length() - 1;
         if (digits < 1 || digits > MAX_TIMEOUT_DIGITS) {
             throw malformed(timeout);
@@ -74,7 +74,7 @@ public record Call(long deadlineNanos, CallFacts facts) {
         return Problem.inField(
                 ErrorReason.BAD_DEADLINE,
                 "grpc-timeout",
-                "grpc-timeout '" + Text.shortened(timeout)
+                "grpc-timeout '" + SafeText.shortened(timeout)
                         + "' is not 1 to 8 digits and a unit of H, M, S, m, u or n, such as 500m");
     }
 }

@@ -13,7 +13,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Facts about one request in progress, which {@link CallBook} needs for metrics and logs when the request has ended.
+ * Facts about one request in progress, which {@link CallRecorder} needs for metrics and logs when the request has ended.
  * Each step of the request adds the facts that it knows.
  */
 public final class CallFacts {
@@ -29,7 +29,7 @@ public final class CallFacts {
     /** Null if the request is not counted. */
     final RequestMetrics.Operation operation;
 
-    final Origin origin;
+    public final Origin origin;
     /** When the request was read, on {@link System#nanoTime()}'s clock. */
     final long begunNanos;
 
@@ -52,14 +52,14 @@ public final class CallFacts {
         this(operation, Origin.UNKNOWN, begunNanos);
     }
 
-    CallFacts(RequestMetrics.Operation operation, Origin origin, long begunNanos) {
+    public CallFacts(RequestMetrics.Operation operation, Origin origin, long begunNanos) {
         this.operation = operation;
         this.origin = origin;
         this.begunNanos = begunNanos;
     }
 
     /** The client's id for the request. If the client gave none, the first call creates one. */
-    String requestId() {
+    public String requestId() {
         if (origin.requestId() != null) {
             return origin.requestId();
         }
@@ -72,25 +72,25 @@ public final class CallFacts {
     }
 
     /** Stores the name of the table that the request is for. */
-    public void isFor(String named) {
+    public void setTable(String named) {
         table = named;
     }
 
     /** Stores the partition and the key that the request is for. */
-    public void isFor(PartitionId of, byte[] ofKey) {
+    public void setKey(PartitionId of, byte[] ofKey) {
         table = of.table();
         partition = of;
         key = ofKey;
     }
 
-    void isWrite(PartitionId of, byte[] encoded) {
+    public void setWrite(PartitionId of, byte[] encoded) {
         table = of.table();
         partition = of;
         write = encoded;
     }
 
     /** Stores the duration of each stage of a write, as its primary has reported it. */
-    public void tookAs(WriteAnswer answer) {
+    public void setStages(WriteAnswer answer) {
         if (answer instanceof WriteAnswer.Done done) {
             stages = done.stages();
         }

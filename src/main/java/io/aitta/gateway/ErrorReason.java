@@ -36,6 +36,10 @@ public enum ErrorReason {
     BAD_CURSOR(Code.INVALID_ARGUMENT),
     BAD_TOKEN(Code.INVALID_ARGUMENT),
     BAD_PIPELINE_CALL(Code.INVALID_ARGUMENT),
+    BAD_FIELD(Code.INVALID_ARGUMENT),
+    BAD_LEVEL(Code.INVALID_ARGUMENT),
+    BAD_LOGGER_NAME(Code.INVALID_ARGUMENT),
+    NOT_JSON(Code.INVALID_ARGUMENT),
     COMPRESSION_UNSUPPORTED(Code.UNIMPLEMENTED),
     METHOD_UNKNOWN(Code.UNIMPLEMENTED),
     MESSAGE_TOO_LARGE(Code.RESOURCE_EXHAUSTED),
@@ -46,10 +50,16 @@ public enum ErrorReason {
     NO_TOKEN(Code.UNAUTHENTICATED),
     UNKNOWN_TOKEN(Code.UNAUTHENTICATED),
     PERMISSION_DENIED(Code.PERMISSION_DENIED),
+    NOT_ON_LOOPBACK(Code.PERMISSION_DENIED),
+    STRANGE_HOST(Code.PERMISSION_DENIED),
+    ANOTHER_SITE(Code.PERMISSION_DENIED),
 
     // The request does not fit the current state.
     TABLE_NOT_FOUND(Code.NOT_FOUND),
     SERVICE_NOT_FOUND(Code.NOT_FOUND),
+    PATH_UNKNOWN(Code.NOT_FOUND),
+    LOGGER_NOT_FOUND(Code.NOT_FOUND),
+    TOO_MANY_LOGGERS(Code.RESOURCE_EXHAUSTED),
     /** The snapshot that a scan was reading no longer exists. */
     SCAN_EXPIRED(Code.FAILED_PRECONDITION),
     /** Changes after a watch's token are no longer kept. */
@@ -89,7 +99,7 @@ public enum ErrorReason {
     DISK_FULL(Code.RESOURCE_EXHAUSTED, 5_000),
     /** The requests to a table exceed its quota per second. */
     QUOTA_EXCEEDED(Code.RESOURCE_EXHAUSTED, 100),
-    /** The deadline passed before the work was begun. */
+    /** The deadline passed before the request was started, so nothing has happened. */
     DEADLINE_EXCEEDED(Code.DEADLINE_EXCEEDED),
 
     /** The operation may or may not have happened. With all other reasons except INTERNAL, nothing has happened. */
@@ -97,7 +107,7 @@ public enum ErrorReason {
     /** A bug in Aitta. It is not known whether the operation has happened. */
     INTERNAL(Code.INTERNAL);
 
-    final Code code;
+    public final Code code;
     /** The recommended pause before a retry; 0 if a retry would fail too. */
     final int retryMillis;
 

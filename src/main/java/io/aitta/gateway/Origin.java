@@ -11,7 +11,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * @param requestId the header {@code x-request-id}; null if missing or unsuitable for a log
  * @param traceparent the header of that name (W3C Trace Context), well-formed; null if missing
  */
-record Origin(String requestId, String traceparent) {
+public record Origin(String requestId, String traceparent) {
     static final Origin UNKNOWN = new Origin(null, null);
 
     private static final Pattern REQUEST_ID = Pattern.compile("[A-Za-z0-9_.:-]{1,64}");
@@ -22,7 +22,7 @@ record Origin(String requestId, String traceparent) {
     private static final Pattern TRACEPARENT = Pattern.compile(
             "(?!ff|00.{54})[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-.*)?", Pattern.DOTALL);
 
-    static Origin of(HttpRequest request) {
+    public static Origin of(HttpRequest request) {
         Origin origin = UNKNOWN;
         for (HttpHeader header : request.getHeaders()) {
             origin = origin.with(header);

@@ -11,6 +11,7 @@ import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.proto.record.v1.RefusedOutcome;
 import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.KeyError;
+import io.aitta.security.AccessDenied;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -71,6 +72,9 @@ public final class Problem extends RuntimeException {
         if (failure instanceof Problem known) {
             return known;
         }
+        if (failure instanceof AccessDenied denied) {
+            return of(ErrorReason.valueOf(denied.reason().name()), denied.getMessage());
+        }
         if (failure instanceof PeerClosedStreamException || failure instanceof StreamTcpException) {
             return of(ErrorReason.MALFORMED_REQUEST, "the client closed the stream before its message was complete");
         }
@@ -90,12 +94,15 @@ public final class Problem extends RuntimeException {
         return new Problem(reason.code, reason.name(), message, Optional.empty(), reason.retryMillis, Map.of());
     }
 
-    /** A value in {@code field} of the request is wrong. */
+    /** Returns the error for a wrong value in {@code field} of the request. */
     public static Problem inField(ErrorReason reason, String field, String message) {
         return new Problem(reason.code, reason.name(), message, Optional.of(field), reason.retryMillis, Map.of());
     }
 
-    /** A replica refused the operation when it applied it. The status is the same as if this node had refused it. */
+    /**
+     * Returns the error for an operation that the replicas refused when they applied it. The status is the same as if
+     * this node had refused it.
+     */
     public static Problem refusedByReplica(RefusedOutcome refused) {
         Map<String, String> metadata = refused.getSessionsFromMillis() == 0
                 ? Map.of()
@@ -110,44 +117,44 @@ public final class Problem extends RuntimeException {
                 metadata);
     }
 
-    /** The request is for a value, but the key holds a hash. */
-    static Problem wrongType() {
+    /** Returns the error for a request that needs a value, while the key holds a hash. */
+    public static Problem wrongType() {
         return refusedByReplica(RefusedOutcome.newBuilder()
                 .setReason("WRONG_TYPE")
                 .setMessage("the key holds a hash, which only Redis clients can read")
                 .build());
     }
 
-    /** The operation may or may not have happened. */
+    /** Returns the error for an operation that may or may not have happened. */
     public static Problem outcomeUnknown(String message, boolean deadlinePassed) {
         Code code = deadlinePassed ? Code.DEADLINE_EXCEEDED : Code.UNKNOWN;
         return new Problem(code, ErrorReason.OUTCOME_UNKNOWN.name(), message, Optional.empty(), 0, Map.of());
     }
 
-    boolean isOutcomeUnknown() {
+    public boolean isOutcomeUnknown() {
         return reason.equals(ErrorReason.OUTCOME_UNKNOWN.name());
     }
 
-    Problem with(String key, String value) {
+    public Problem with(String key, String value) {
         return with(Map.of(key, value));
     }
 
-    Problem with(Map<String, String> facts) {
+    public Problem with(Map<String, String> facts) {
         return new Problem(code, reason, message, field, retryMillis, facts);
     }
 
     /** Adds the id of the request, by which it is found in the node's log. */
-    Problem ofRequest(String id) {
+    public Problem ofRequest(String id) {
         var facts = new HashMap<>(metadata);
         facts.put("request_id", id);
         return with(facts);
     }
 
-    Problem withMessage(String other) {
+    public Problem withMessage(String other) {
         return new Problem(code, reason, other, field, retryMillis, metadata);
     }
 
-    Problem withRetryMillis(long millis) {
+    public Problem withRetryMillis(long millis) {
         return new Problem(code, reason, message, field, (int) Math.min(millis, Integer.MAX_VALUE), metadata);
     }
 
@@ -171,7 +178,11 @@ public final class Problem extends RuntimeException {
         return retryMillis;
     }
 
-    /** Whether clients get the same answer. */
+    public Map<String, String> metadata() {
+        return metadata;
+    }
+
+    /** Two errors are equal if clients get the same answer. */
     @Override
     public boolean equals(Object other) {
         return other instanceof Problem problem
@@ -184,7 +195,7 @@ public final class Problem extends RuntimeException {
         return message.hashCode();
     }
 
-    Status toStatus() {
+    public Status toStatus() {
         var status = Status.newBuilder()
                 .setCode(code.getNumber())
                 .setMessage(message)
@@ -207,7 +218,7 @@ public final class Problem extends RuntimeException {
         return status.build();
     }
 
-    KeyError toKeyError() {
+    public KeyError toKeyError() {
         return KeyError.newBuilder()
                 .setKind(kind())
                 .setReason(reason)
@@ -215,7 +226,7 @@ public final class Problem extends RuntimeException {
                 .build();
     }
 
-    CallError toCallError() {
+    public CallError toCallError() {
         var error = CallError.newBuilder()
                 .setCode(code.getNumber())
                 .setMessage(message)

@@ -14,20 +14,20 @@ final class ProblemLog {
     private static final Logger LOG = LoggerFactory.getLogger("io.aitta.requests");
     private static final long SECOND_NANOS = 1_000_000_000;
 
-    private final int mostPerSecond;
+    private final int maxPerSecond;
     // Guarded by this.
     private long secondBegunNanos;
-    private int told;
-    private long untold;
+    private int logged;
+    private long suppressed;
 
-    ProblemLog(int mostPerSecond) {
-        this.mostPerSecond = mostPerSecond;
+    ProblemLog(int maxPerSecond) {
+        this.maxPerSecond = maxPerSecond;
         this.secondBegunNanos = System.nanoTime();
     }
 
-    void tell(CallFacts facts, Problem problem, Outcome outcome, long nanos) {
+    void log(CallFacts facts, Problem problem, Outcome outcome, long nanos) {
         Level level = outcome == Outcome.FAULT ? Level.ERROR : outcome.isFailure() ? Level.WARN : Level.INFO;
-        if (!LOG.isEnabledForLevel(level) || !mayTell()) {
+        if (!LOG.isEnabledForLevel(level) || !mayLog()) {
             return;
         }
         String trace = facts.origin.traceId();
@@ -47,33 +47,33 @@ final class ProblemLog {
                 facts.requestId(),
                 trace.isEmpty() ? "" : " of trace " + trace,
                 facts.operation.name(),
-                facts.table().isEmpty() ? "" : " of table " + Text.shortened(facts.table()),
+                facts.table().isEmpty() ? "" : " of table " + SafeText.shortened(facts.table()),
                 problem.code().name(),
                 problem.reason(),
                 nanos / 1e6,
                 problem.message()));
     }
 
-    private boolean mayTell() {
-        long untoldBefore = 0;
+    private boolean mayLog() {
+        long suppressedBefore = 0;
         boolean may;
         synchronized (this) {
             long now = System.nanoTime();
             if (now - secondBegunNanos >= SECOND_NANOS) {
                 secondBegunNanos = now;
-                told = 0;
-                untoldBefore = untold;
-                untold = 0;
+                logged = 0;
+                suppressedBefore = suppressed;
+                suppressed = 0;
             }
-            may = told < mostPerSecond;
+            may = logged < maxPerSecond;
             if (may) {
-                told++;
+                logged++;
             } else {
-                untold++;
+                suppressed++;
             }
         }
-        if (untoldBefore > 0) {
-            LOG.warn("{} more requests were answered by an error, and are not logged one by one", untoldBefore);
+        if (suppressedBefore > 0) {
+            LOG.warn("{} more requests were answered by an error, and are not logged one by one", suppressedBefore);
         }
         return may;
     }

@@ -14,6 +14,10 @@ public final class Routing {
         this.table = new RoutingTable(topology.current());
     }
 
+    public TopologySource topology() {
+        return topology;
+    }
+
     /**
      * Returns the routing table of the present topology. Two threads may create the same table at the same time. This
      * only costs a little time.
@@ -33,9 +37,9 @@ public final class Routing {
      *
      * @param knownEpoch the epoch that the client knows; 0: none
      */
-    record Target(Routing routing, PartitionId partition, long knownEpoch) {
+    public record Target(Routing routing, PartitionId partition, long knownEpoch) {
         /** @param index the partition's log index at which the request was done */
-        ResponseHeader header(long index) {
+        public ResponseHeader header(long index) {
             return routing.now().header(knownEpoch, partition, index);
         }
     }

@@ -23,12 +23,13 @@ public final class RoutingTable {
     private final Topology topology;
     private final Map<String, TableRoutes> tables = new HashMap<>();
 
-    RoutingTable(Topology topology) {
+    public RoutingTable(Topology topology) {
         this.topology = topology;
         Map<String, String> endpoints = new HashMap<>();
         topology.getNodesList().forEach(node -> endpoints.put(node.getId(), node.getGrpcEndpoint()));
         int cluster = clusterMark(topology);
-        topology.getTablesList().forEach(table -> tables.put(table.getName(), new TableRoutes(cluster, table)));
+        topology.getTablesList()
+                .forEach(table -> tables.put(table.getName(), new TableRoutes(cluster, topology.getEpoch(), table)));
         for (var partition : topology.getPartitionsList()) {
             TableRoutes routes = tables.get(partition.getTable());
             if (routes != null && partition.getPartition() < routes.routes.length) {
@@ -72,7 +73,7 @@ public final class RoutingTable {
     }
 
     /** The header of an answer for several partitions. */
-    ResponseHeader header(Iterable<Position> positions) {
+    public ResponseHeader header(Iterable<Position> positions) {
         return ResponseHeader.newBuilder()
                 .setEpoch(topology.getEpoch())
                 .addAllPositions(positions)
@@ -83,7 +84,7 @@ public final class RoutingTable {
      * @param knownEpoch the epoch that the client knows; 0: none, so it needs no route
      * @param index the partition's log index
      */
-    ResponseHeader header(long knownEpoch, PartitionId partition, long index) {
+    public ResponseHeader header(long knownEpoch, PartitionId partition, long index) {
         var header = ResponseHeader.newBuilder().setEpoch(topology.getEpoch()).addPositions(position(partition, index));
         if (knownEpoch != 0 && Long.compareUnsigned(knownEpoch, topology.getEpoch()) < 0) {
             PartitionRoute route = route(partition);
@@ -94,7 +95,7 @@ public final class RoutingTable {
         return header.build();
     }
 
-    static Position position(PartitionId partition, long index) {
+    public static Position position(PartitionId partition, long index) {
         return Position.newBuilder()
                 .setPartition(partition.partition())
                 .setIndex(index)
@@ -111,15 +112,17 @@ public final class RoutingTable {
         return known ? routes.routes[partition.partition()] : null;
     }
 
-    /** The places of one table's partitions, and the table's defaults for requests. */
+    /** The partitions of one table with their primaries, and the table's defaults for requests. */
     public static final class TableRoutes {
         private final int clusterMark;
+        private final long knownEpoch;
         private final Table table;
         private final PartitionId[] ids;
         private final PartitionRoute[] routes;
 
-        private TableRoutes(int clusterMark, Table table) {
+        private TableRoutes(int clusterMark, long knownEpoch, Table table) {
             this.clusterMark = clusterMark;
+            this.knownEpoch = knownEpoch;
             this.table = table;
             this.ids = new PartitionId[table.getPartitions()];
             this.routes = new PartitionRoute[table.getPartitions()];
@@ -128,16 +131,21 @@ public final class RoutingTable {
             }
         }
 
-        int clusterMark() {
+        public int clusterMark() {
             return clusterMark;
         }
 
-        String name() {
+        /** The epoch of the topology that this node knows. A table with the same name may have been created since. */
+        public long knownEpoch() {
+            return knownEpoch;
+        }
+
+        public String name() {
             return table.getName();
         }
 
-        /** The epoch in which the table was made. */
-        long tableEpoch() {
+        /** The epoch in which the table was created. */
+        public long tableEpoch() {
             return table.getCreatedEpoch();
         }
 
@@ -154,7 +162,7 @@ public final class RoutingTable {
             return routes[partition] == null ? "" : routes[partition].getPrimaryNode();
         }
 
-        PartitionId idOf(ByteString key) {
+        public PartitionId idOf(ByteString key) {
             return idOf(key.toByteArray());
         }
 
@@ -168,9 +176,10 @@ public final class RoutingTable {
         }
 
         /**
-         * The level of reads that ask for none. A level that this node does not know becomes STRONG, the safest one.
+         * The consistency of reads that ask for none. If this node does not know the table's level, it is STRONG, the
+         * safest one.
          */
-        ReadConsistency defaultConsistency() {
+        public ReadConsistency defaultConsistency() {
             return switch (table.getOptions().getDefaultReadConsistency()) {
                 case EVENTUAL -> ReadConsistency.EVENTUAL;
                 case SESSION -> ReadConsistency.SESSION;

@@ -3,7 +3,6 @@ package io.aitta.gateway;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /** Checks the names of tables. Names that begin with '_' belong to the system. */
 public final class TableNames {
@@ -36,21 +35,14 @@ public final class TableNames {
                     ErrorReason.PARTITION_NOT_FOUND,
                     "this node is starting and does not know the tables yet; try again, or ask another node");
         }
-        int count = topology.getTablesCount();
-        String some = topology.getTablesList().stream()
-                .map(Table::getName)
-                .sorted()
-                .limit(TABLES_SHOWN)
-                .collect(Collectors.joining(", "));
-        String hint = count == 0
-                ? "this node knows of no tables yet"
-                : "there are: " + some + (count > TABLES_SHOWN ? ", ... (" + count + ")" : "");
+        var names = topology.getTablesList().stream().map(Table::getName).toList();
+        String hint = SafeText.known(names, "tables", TABLES_SHOWN);
         return Problem.of(ErrorReason.TABLE_NOT_FOUND, "there is no table '" + name + "'; " + hint)
                 .with("table", name);
     }
 
     public static Problem illegal(String name) {
-        String named = name.isEmpty() ? "no table is named" : "'" + Text.shortened(name) + "' is not a table name";
+        String named = name.isEmpty() ? "no table is named" : "'" + SafeText.shortened(name) + "' is not a table name";
         return Problem.inField(
                 ErrorReason.BAD_TABLE_NAME,
                 "table",

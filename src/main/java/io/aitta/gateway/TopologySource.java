@@ -1,8 +1,6 @@
 package io.aitta.gateway;
 
-import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Topology;
-import java.util.List;
 import java.util.function.Consumer;
 
 /** The topology as this node knows it. Thread-safe. */
@@ -12,14 +10,6 @@ public interface TopologySource {
      * topology of epoch 0. Must be cheap, because every request calls it.
      */
     Topology current();
-
-    /**
-     * Returns the nodes that were removed from the cluster last, the newest at the end, without duplicates. Nodes whose
-     * id is in {@code now} again are left out.
-     */
-    default List<Node> removedNodes(Topology now) {
-        return List.of();
-    }
 
     /**
      * Informs a listener of all later changes. Several quick changes may be reported as one.

@@ -6,6 +6,8 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
 import com.google.protobuf.Message;
+import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.OptionsProto;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,6 +15,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * One operation under {@code /aitta/v1}, with all that the server and the OpenAPI document need to know. The options of
@@ -34,7 +37,7 @@ public record ApiRoute(
         PUT
     }
 
-    /** Calls a method of a service. Never blocks. May throw or fail its stage; the caller makes an error answer of that. */
+    /** Calls a method of a service. Never blocks. If it throws or its stage fails, the client gets that error. */
     @FunctionalInterface
     public interface Calls {
         /**
@@ -56,6 +59,13 @@ public record ApiRoute(
                         + rpc.getInputType().getFullName());
             }
         }
+    }
+
+    /** All routes of a node: the methods of the services {@code Admin} and {@code Http}. */
+    public static List<ApiRoute> all(Calls calls) {
+        return Stream.of(AdminProto.getDescriptor(), HttpProto.getDescriptor())
+                .flatMap(file -> of(file.getServices().get(0), calls).stream())
+                .toList();
     }
 
     /** The methods of a service that have the option {@code google.api.http}, in the order of the .proto file. */

@@ -5,9 +5,11 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
-import com.google.rpc.Code;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.http.HttpGuard.Need;
 import io.aitta.http.HttpGuard.Wanted;
+import io.aitta.proto.v1.ApiError;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,7 +19,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
@@ -34,7 +35,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Answers HTTP requests under {@code /aitta/v1}. It converts each request to the message of its route, and the answer
- * or the error ({@link ApiProblem}) to JSON. The JSON uses the field names of the .proto file and includes fields with
+ * or the error ({@link Problem}) to JSON. The JSON uses the field names of the .proto file and includes fields with
  * default values. 64-bit numbers are strings, as usual in protobuf's JSON. Thread-safe.
  */
 final class ApiServer {
@@ -45,6 +46,8 @@ final class ApiServer {
     static final int MAX_BODY_BYTES = 64 << 10;
     static final Duration MAX_TIMEOUT = Duration.ofSeconds(60);
     private static final Duration BODY_TIMEOUT = Duration.ofSeconds(5);
+    private static final Problem BODY_LATE = Problem.of(
+            ErrorReason.DEADLINE_EXCEEDED, "the body did not arrive within " + BODY_TIMEOUT.toSeconds() + " s");
     private static final Logger LOG = LoggerFactory.getLogger(ApiServer.class);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final JsonFormat.Printer PRINTER = JsonFormat.printer()
@@ -55,7 +58,6 @@ final class ApiServer {
     private final List<ApiRoute> routes;
     private final String openApi;
     private final Duration defaultTimeout;
-    private final Function<Throwable, Optional<ApiProblem>> explain;
     private final Materializer materializer;
 
     /**
@@ -68,32 +70,22 @@ final class ApiServer {
 
     private record Found(ApiRoute route, List<String> variables) {}
 
-    private record Asked(Message message, long deadlineNanos) {}
-
-    /**
-     * @param defaultTimeout for requests without a timeout
-     * @param explain converts an expected failure of a route to an error; returns empty for an unexpected one
-     */
-    ApiServer(
-            List<ApiRoute> routes,
-            Duration defaultTimeout,
-            Function<Throwable, Optional<ApiProblem>> explain,
-            Materializer materializer) {
+    /** @param defaultTimeout for requests without a timeout */
+    ApiServer(List<ApiRoute> routes, Duration defaultTimeout, Materializer materializer) {
         this.routes = List.copyOf(routes);
         this.openApi = OpenApi.of(routes).toString();
         this.defaultTimeout = defaultTimeout;
-        this.explain = explain;
         this.materializer = materializer;
     }
 
-    static boolean isMeant(HttpRequest request) {
+    static boolean isForApi(HttpRequest request) {
         String path = request.getUri().path();
         return path.equals(PREFIX) || path.startsWith(PREFIX + "/");
     }
 
     /** The permission that a request needs. A request without a route needs the permission to read. */
     Wanted wanted(HttpRequest request) {
-        return there(request).stream()
+        return routesAt(request).stream()
                 .filter(found -> isOf(found.route, request))
                 .findFirst()
                 .map(found -> new Wanted(found.route.need(), found.route.name(), table(found, request)))
@@ -117,9 +109,7 @@ final class ApiServer {
         CompletionStage<Answered> answered;
         try {
             Found found = find(request);
-            answered = body(request)
-                    .thenApply(body -> asked(found, request, body))
-                    .thenCompose(asked -> answer(found, asked));
+            answered = body(request).thenCompose(body -> answer(found, request, body));
         } catch (RuntimeException failure) {
             request.discardEntityBytes(materializer);
             answered = CompletableFuture.failedFuture(failure);
@@ -133,7 +123,7 @@ final class ApiServer {
 
     private Answered failed(Optional<Message> asked, Throwable failure) {
         var problem = problem(failure);
-        return new Answered(response(problem), asked, problem.error().getReason());
+        return new Answered(response(problem), asked, problem.reason());
     }
 
     private static boolean isForDocument(HttpRequest request) {
@@ -142,22 +132,19 @@ final class ApiServer {
     }
 
     private Found find(HttpRequest request) {
-        var there = there(request);
-        if (there.isEmpty()) {
-            throw ApiProblem.of(
-                    Code.NOT_FOUND,
-                    "PATH_UNKNOWN",
+        var atPath = routesAt(request);
+        if (atPath.isEmpty()) {
+            throw Problem.of(
+                    ErrorReason.PATH_UNKNOWN,
                     "there is nothing at this path; " + PREFIX + "/openapi.json describes all paths");
         }
-        return there.stream()
+        return atPath.stream()
                 .filter(found -> isOf(found.route, request))
                 .findFirst()
-                .orElseThrow(() -> ApiProblem.withStatus(
-                        405,
-                        Code.UNIMPLEMENTED,
-                        "METHOD_UNKNOWN",
+                .orElseThrow(() -> Problem.of(
+                        ErrorReason.METHOD_UNKNOWN,
                         "this path accepts "
-                                + there.stream()
+                                + atPath.stream()
                                         .map(found -> found.route.method().name())
                                         .collect(Collectors.joining(" or "))
                                 + ", not " + request.method().value()));
@@ -168,7 +155,7 @@ final class ApiServer {
     }
 
     /** The routes with the path of a request, for any method. */
-    private List<Found> there(HttpRequest request) {
+    private List<Found> routesAt(HttpRequest request) {
         var segments = new ArrayList<String>();
         request.getUri().pathSegments().forEach(segments::add);
         var below = segments.subList(Math.min(2, segments.size()), segments.size());
@@ -182,10 +169,8 @@ final class ApiServer {
             return CompletableFuture.completedFuture("");
         }
         if (!request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
-            throw ApiProblem.withStatus(
-                    415,
-                    Code.INVALID_ARGUMENT,
-                    "NOT_JSON",
+            throw Problem.of(
+                    ErrorReason.NOT_JSON,
                     "the body must be JSON: send it with Content-Type: application/json (curl --json)");
         }
         return request.entity()
@@ -195,25 +180,17 @@ final class ApiServer {
                 .thenApply(bytes -> bytes.utf8String());
     }
 
-    private Asked asked(Found found, HttpRequest request, String body) {
+    private CompletionStage<Answered> answer(Found found, HttpRequest request, String body) {
         var query = request.getUri().query().toList();
         long deadlineNanos = System.nanoTime() + timeout(query).toNanos();
-        Message message = RequestReader.read(
-                found.route,
-                found.variables,
-                query.stream()
-                        .filter(parameter -> !parameter.first().equals(TIMEOUT))
-                        .toList(),
-                body);
-        return new Asked(message, deadlineNanos);
-    }
-
-    private CompletionStage<Answered> answer(Found found, Asked asked) {
-        var message = Optional.of(asked.message);
-        return CompletableFuture.completedFuture(asked)
-                .thenCompose(one -> found.route.answer(one.message, one.deadlineNanos))
-                .thenApply(answer -> done(message, json(answer)))
-                .exceptionally(failure -> failed(message, failure));
+        var fields = query.stream()
+                .filter(parameter -> !parameter.first().equals(TIMEOUT))
+                .toList();
+        Message message = RequestReader.read(found.route, found.variables, fields, body);
+        return CompletableFuture.completedFuture(message)
+                .thenCompose(asked -> found.route.answer(asked, deadlineNanos))
+                .thenApply(answer -> done(Optional.of(message), json(answer)))
+                .exceptionally(failure -> failed(Optional.of(message), failure));
     }
 
     private Duration timeout(List<Pair<String, String>> query) {
@@ -227,60 +204,80 @@ final class ApiServer {
         if (said.size() > 1
                 || !said.get(0).matches("[1-9][0-9]{0,4}")
                 || Integer.parseInt(said.get(0)) > MAX_TIMEOUT.toMillis()) {
-            throw ApiProblem.inField(
-                    Code.INVALID_ARGUMENT,
-                    "BAD_DEADLINE",
+            throw Problem.inField(
+                    ErrorReason.BAD_DEADLINE,
                     TIMEOUT,
                     TIMEOUT + " must be given once, as 1 to " + MAX_TIMEOUT.toMillis() + " milliseconds");
         }
         return Duration.ofMillis(Integer.parseInt(said.get(0)));
     }
 
-    private ApiProblem problem(Throwable failure) {
+    private Problem problem(Throwable failure) {
         Throwable cause = failure;
         while (cause instanceof CompletionException && cause.getCause() != null) {
             cause = cause.getCause();
         }
-        if (cause instanceof ApiProblem problem) {
+        if (cause instanceof Problem problem) {
             return problem;
         }
         if (cause instanceof EntityStreamSizeException) {
-            return ApiProblem.withStatus(
-                    413,
-                    Code.RESOURCE_EXHAUSTED,
-                    "REQUEST_TOO_LARGE",
-                    "the body is larger than " + MAX_BODY_BYTES + " bytes");
+            return Problem.of(ErrorReason.REQUEST_TOO_LARGE, "the body is larger than " + MAX_BODY_BYTES + " bytes");
         }
         if (cause instanceof TimeoutException) {
-            return ApiProblem.withStatus(
-                    408,
-                    Code.DEADLINE_EXCEEDED,
-                    "DEADLINE_EXCEEDED",
-                    "the body did not arrive within " + BODY_TIMEOUT.toSeconds() + " s");
+            return BODY_LATE;
         }
         if (cause instanceof EntityStreamException broken) {
-            return ApiProblem.of(
-                    Code.INVALID_ARGUMENT, "MALFORMED_REQUEST", broken.info().summary());
+            return Problem.of(ErrorReason.MALFORMED_REQUEST, broken.info().summary());
         }
-        Throwable unexplained = cause;
-        return explain.apply(cause).orElseGet(() -> {
-            LOG.error("a request to the HTTP port failed with an unexpected error", unexplained);
-            return ApiProblem.of(Code.INTERNAL, "INTERNAL", "this node failed to answer; its log tells why");
-        });
+        LOG.error("a request to the HTTP port failed with an unexpected error", cause);
+        return Problem.of(ErrorReason.INTERNAL, "this node failed to answer; its log tells why");
     }
 
-    static HttpResponse response(ApiProblem problem) {
-        HttpResponse response = response(problem.status(), json(problem.error()));
-        if (problem.status() == 401) {
+    static HttpResponse response(Problem problem) {
+        int status = status(problem);
+        var error = ApiError.newBuilder()
+                .setCode(problem.code().name())
+                .setReason(problem.reason())
+                .setMessage(problem.message())
+                .setField(problem.field().orElse(""))
+                .setRetryMillis(problem.retryMillis());
+        HttpResponse response = response(status, json(error.build()));
+        if (status == 401) {
             // This makes a browser ask for a user and a password. The password is the token.
             response = response.addHeader(
                     RawHeader.create("WWW-Authenticate", "Basic realm=\"aitta: a token as password\""));
         }
-        long retryMillis = problem.error().getRetryMillis();
-        return retryMillis == 0
+        return problem.retryMillis() == 0
                 ? response
                 : response.addHeader(RawHeader.create(
-                        "Retry-After", Long.toString(TimeUnit.MILLISECONDS.toSeconds(retryMillis + 999))));
+                        "Retry-After", Long.toString(TimeUnit.MILLISECONDS.toSeconds(problem.retryMillis() + 999L))));
+    }
+
+    /**
+     * The HTTP status of an error, as google.rpc.Code defines it for a gRPC code. Only FAILED_PRECONDITION becomes 409
+     * instead of 400, and errors of HTTP itself have a status that no gRPC code has.
+     */
+    static int status(Problem problem) {
+        return switch (problem.reason()) {
+            case "METHOD_UNKNOWN" -> 405;
+            case "REQUEST_TOO_LARGE" -> 413;
+            case "NOT_JSON" -> 415;
+            default ->
+                switch (problem.code()) {
+                    case OK -> 200;
+                    case INVALID_ARGUMENT, OUT_OF_RANGE -> 400;
+                    case UNAUTHENTICATED -> 401;
+                    case PERMISSION_DENIED -> 403;
+                    case NOT_FOUND -> 404;
+                    case ALREADY_EXISTS, ABORTED, FAILED_PRECONDITION -> 409;
+                    case RESOURCE_EXHAUSTED -> 429;
+                    case CANCELLED -> 499;
+                    case UNIMPLEMENTED -> 501;
+                    case UNAVAILABLE -> 503;
+                    case DEADLINE_EXCEEDED -> problem == BODY_LATE ? 408 : 504;
+                    default -> 500;
+                };
+        };
     }
 
     private static HttpResponse response(int status, String json) {

@@ -1,5 +1,6 @@
 package io.aitta.http;
 
+import io.aitta.gateway.Problem;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
@@ -36,12 +37,12 @@ public interface HttpGuard {
      * @param who the caller's name for the audit log, or {@link #NOBODY_KNOWS}
      * @param refusal UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty: the request is allowed
      */
-    record Verdict(String who, Optional<ApiProblem> refusal) {
+    record Verdict(String who, Optional<Problem> refusal) {
         static Verdict admitted(String who) {
             return new Verdict(who, Optional.empty());
         }
 
-        static Verdict refused(String who, ApiProblem why) {
+        static Verdict refused(String who, Problem why) {
             return new Verdict(who, Optional.of(why));
         }
     }

@@ -1,11 +1,12 @@
 package io.aitta.http;
 
-import com.google.rpc.Code;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
 import io.aitta.config.HttpSettings;
 import io.aitta.config.OpenFiles;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.http.HttpGuard.Need;
 import io.aitta.http.HttpGuard.Verdict;
 import io.aitta.http.HttpGuard.Wanted;
@@ -18,7 +19,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.http.javadsl.ConnectionContext;
@@ -63,16 +63,14 @@ public final class HttpServer {
      *
      * @param guard checks every request first
      * @param audit gets every requested change and every refusal
-     * @param explain converts an expected failure of a route to an error; empty for an unexpected one
      * @param defaultTimeout for API requests without a timeout
      * @param pages further routes, such as metrics and the dashboard, which are tried last
      */
-    public record Behind(
+    public record Services(
             HealthChecks health,
             HttpGuard guard,
             AuditLog audit,
             List<ApiRoute> routes,
-            Function<Throwable, Optional<ApiProblem>> explain,
             Duration defaultTimeout,
             List<Route> pages) {}
 
@@ -83,8 +81,8 @@ public final class HttpServer {
      * @return the open port, or a failure with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<HttpServer> open(
-            ActorSystem<?> system, String host, HttpSettings settings, Optional<Tls> tls, Behind behind) {
-        return open(system, host, settings, tls, behind, limits(system));
+            ActorSystem<?> system, String host, HttpSettings settings, Optional<Tls> tls, Services services) {
+        return open(system, host, settings, tls, services, limits(system));
     }
 
     /** Limits what a single connection can use. */
@@ -99,12 +97,12 @@ public final class HttpServer {
             String host,
             HttpSettings settings,
             Optional<Tls> tls,
-            Behind behind,
+            Services services,
             ServerSettings limits) {
         var materializer = materializer(system);
-        var api = new ApiServer(behind.routes(), behind.defaultTimeout(), behind.explain(), materializer);
+        var api = new ApiServer(services.routes(), services.defaultTimeout(), materializer);
         var routes = PekkoManagement.get(system).getRoutes(provider -> provider.withReadOnly(true));
-        for (Route page : behind.pages()) {
+        for (Route page : services.pages()) {
             routes = Directives.concat(routes, page);
         }
         var server = Http.get(system).newServerAt(host, settings.port());
@@ -114,7 +112,7 @@ public final class HttpServer {
                 .withMaterializer(materializer)
                 // bind() would send every answer through the default dispatcher, which may be busy.
                 .bindFlow(Flow.<HttpRequest>create()
-                        .mapAsync(1, guarded(routes.handler(system), api, behind, materializer)))
+                        .mapAsync(1, guarded(routes.handler(system), api, services, materializer)))
                 .handle((binding, failure) -> {
                     if (failure != null) {
                         throw BindFailures.explained(host, settings.port(), "--http-port", failure);
@@ -135,37 +133,32 @@ public final class HttpServer {
     private static org.apache.pekko.japi.function.Function<HttpRequest, CompletionStage<HttpResponse>> guarded(
             org.apache.pekko.japi.function.Function<HttpRequest, CompletionStage<HttpResponse>> routes,
             ApiServer api,
-            Behind behind,
+            Services services,
             Materializer materializer) {
         return request -> {
             var wanted = wanted(request, api);
-            var verdict = verdict(request, wanted, behind.guard());
-            verdict.refusal().ifPresent(why -> behind.audit()
-                    .refused(
-                            verdict.who(),
-                            AuditLog.from(request),
-                            action(wanted),
-                            why.error().getReason(),
-                            why.error().getMessage()));
+            var verdict = verdict(request, wanted, services.guard());
+            verdict.refusal().ifPresent(why -> services.audit()
+                    .refused(verdict.who(), AuditLog.from(request), action(wanted), why.reason(), why.message()));
             var now = verdict.refusal().map(ApiServer::response);
             if (now.isEmpty() && request.method().equals(HttpMethods.GET)) {
-                now = behind.health().answer(request.getUri().path());
+                now = services.health().answer(request.getUri().path());
             }
             if (now.isPresent()) {
                 request.discardEntityBytes(materializer);
                 return CompletableFuture.completedFuture(now.get());
             }
-            var answer = ApiServer.isMeant(request)
+            var answer = ApiServer.isForApi(request)
                     ? api.handle(request)
                     : routes.apply(request).thenApply(HttpServer::ofPage);
             return answer.thenApply(answered -> {
                 if (wanted.need() == Need.CHANGE) {
-                    behind.audit()
-                            .ordered(
+                    services.audit()
+                            .requested(
                                     verdict.who(),
                                     AuditLog.from(request),
                                     action(wanted),
-                                    answered.asked().map(AuditLog::told).orElseGet(() -> firstLine(request)),
+                                    answered.asked().map(AuditLog::text).orElseGet(() -> firstLine(request)),
                                     answered.outcome());
                 }
                 return answered.response();
@@ -195,7 +188,7 @@ public final class HttpServer {
     }
 
     private static Wanted wanted(HttpRequest request, ApiServer api) {
-        if (ApiServer.isMeant(request)) {
+        if (ApiServer.isForApi(request)) {
             return api.wanted(request);
         }
         String path = request.getUri().path();
@@ -209,13 +202,12 @@ public final class HttpServer {
     /**
      * Refuses changes that a web page of another site requests (CSRF). The browser names the site in the header Origin.
      */
-    private static Optional<ApiProblem> fromAnotherSite(HttpRequest request) {
+    private static Optional<Problem> fromAnotherSite(HttpRequest request) {
         String host = request.getHeader("host").map(header -> header.value()).orElse("");
         return request.getHeader("origin")
                 .map(header -> header.value().replaceFirst("^[a-z]+://", ""))
                 .filter(origin -> !origin.equalsIgnoreCase(host))
-                .map(origin -> ApiProblem.of(
-                        Code.PERMISSION_DENIED, "ANOTHER_SITE", "requests from pages of other sites are refused"));
+                .map(origin -> Problem.of(ErrorReason.ANOTHER_SITE, "requests from pages of other sites are refused"));
     }
 
     /** The address of the open port, with the real port number even if the settings have port 0. */

@@ -3,7 +3,8 @@ package io.aitta.http;
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import com.google.rpc.Code;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.ListLoggersRequest;
 import io.aitta.proto.v1.ListLoggersResponse;
@@ -17,8 +18,8 @@ import java.util.regex.Pattern;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shows the log levels of this node and changes them while it runs. A change lasts until the process ends. It has the
- * methods of the service {@code Http} for this. Thread-safe.
+ * Shows the log levels of this node and changes them while it runs. A change lasts until the process ends. Its
+ * methods answer requests to the service {@code Http}. Thread-safe.
  */
 public final class LogLevels {
     private static final List<String> LEVELS = List.of("TRACE", "DEBUG", "INFO", "WARN", "ERROR", "OFF");
@@ -44,9 +45,8 @@ public final class LogLevels {
         String name = checked(request.getName());
         Logger logger = context().exists(name);
         if (logger == null) {
-            throw ApiProblem.inField(
-                    Code.NOT_FOUND,
-                    "LOGGER_NOT_FOUND",
+            throw Problem.inField(
+                    ErrorReason.LOGGER_NOT_FOUND,
                     "name",
                     "there is no logger " + name + " yet; you can set its level anyway");
         }
@@ -58,14 +58,12 @@ public final class LogLevels {
         String level = request.getLevel();
         boolean isNew = context().exists(name) == null;
         if (isNew && context().getLoggerList().size() >= MAX_LOGGERS) {
-            throw ApiProblem.of(
-                    Code.RESOURCE_EXHAUSTED, "TOO_MANY_LOGGERS", "there are " + MAX_LOGGERS + " loggers already");
+            throw Problem.of(ErrorReason.TOO_MANY_LOGGERS, "there are " + MAX_LOGGERS + " loggers already");
         }
         boolean isRoot = name.equalsIgnoreCase(org.slf4j.Logger.ROOT_LOGGER_NAME);
         if (!LEVELS.contains(level) && (isRoot || !level.isEmpty())) {
-            throw ApiProblem.inField(
-                    Code.INVALID_ARGUMENT,
-                    "BAD_LEVEL",
+            throw Problem.inField(
+                    ErrorReason.BAD_LEVEL,
                     "level",
                     "it must be one of " + String.join(", ", LEVELS)
                             + (isRoot ? "" : ", or empty to use the level of the parent logger"));
@@ -77,9 +75,8 @@ public final class LogLevels {
 
     private static String checked(String name) {
         if (name.length() > MAX_NAME || !NAME.matcher(name).matches()) {
-            throw ApiProblem.inField(
-                    Code.INVALID_ARGUMENT,
-                    "BAD_LOGGER_NAME",
+            throw Problem.inField(
+                    ErrorReason.BAD_LOGGER_NAME,
                     "name",
                     "a logger has the name of a class or package, such as io.aitta.journal, or ROOT");
         }

@@ -1,6 +1,8 @@
 package io.aitta.http;
 
-import com.google.rpc.Code;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
+import io.aitta.gateway.SafeText;
 import io.aitta.security.Access;
 import java.net.InetAddress;
 import java.util.Optional;
@@ -14,24 +16,17 @@ import org.apache.pekko.http.javadsl.model.headers.Host;
  * The rules for a node without tokens. Callers on this machine may do everything, all others may only ask for health.
  * Requests from web pages of other sites in a browser on this machine are refused. They are recognized by their host
  * name.
+ *
+ * @param ownHost the host name of this node
+ * @param everyone whether callers on all machines have the rights of those on this one
  */
-public final class LoopbackGuard implements HttpGuard {
+public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGuard {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|\\[?[0-9a-fA-F:.]*:[0-9a-fA-F:.]*]?");
 
     private static final String ANYONE = Access.OPEN.caller(null).name();
 
-    private final String ownHost;
-    private final boolean everyone;
-
-    /** @param ownHost the host name of this node */
     public LoopbackGuard(String ownHost) {
         this(ownHost, false);
-    }
-
-    /** @param everyone whether callers on all machines have the rights of those on this one */
-    public LoopbackGuard(String ownHost, boolean everyone) {
-        this.ownHost = ownHost;
-        this.everyone = everyone;
     }
 
     @Override
@@ -39,7 +34,7 @@ public final class LoopbackGuard implements HttpGuard {
         return new Verdict(ANYONE, refusal(request, wanted));
     }
 
-    private Optional<ApiProblem> refusal(HttpRequest request, Wanted wanted) {
+    private Optional<Problem> refusal(HttpRequest request, Wanted wanted) {
         if (wanted.need() == Need.NOTHING) {
             return Optional.empty();
         }
@@ -48,9 +43,8 @@ public final class LoopbackGuard implements HttpGuard {
                 .filter(InetAddress::isLoopbackAddress)
                 .isPresent();
         if (!isHere && !everyone) {
-            return Optional.of(ApiProblem.of(
-                    Code.PERMISSION_DENIED,
-                    "NOT_ON_LOOPBACK",
+            return Optional.of(Problem.of(
+                    ErrorReason.NOT_ON_LOOPBACK,
                     "without tokens, this port answers only clients on its own machine, except at /startup, /ready and"
                             + " /alive"));
         }
@@ -58,11 +52,10 @@ public final class LoopbackGuard implements HttpGuard {
         return request.getHeader(Host.class)
                 .map(host -> host.host().address())
                 .filter(host -> !isOurs(host))
-                .map(host -> ApiProblem.of(
-                        Code.PERMISSION_DENIED,
-                        "STRANGE_HOST",
-                        "the host name '" + shortened(host) + "' is not accepted; use an IP address, localhost or "
-                                + ownHost));
+                .map(host -> Problem.of(
+                        ErrorReason.STRANGE_HOST,
+                        "the host name '" + SafeText.shortened(host)
+                                + "' is not accepted; use an IP address, localhost or " + ownHost));
     }
 
     private boolean isOurs(String host) {
@@ -70,9 +63,5 @@ public final class LoopbackGuard implements HttpGuard {
                 || host.equalsIgnoreCase("localhost")
                 || host.equalsIgnoreCase(ownHost)
                 || ADDRESS.matcher(host).matches();
-    }
-
-    private static String shortened(String host) {
-        return host.length() <= 80 ? host : host.substring(0, 80) + "...";
     }
 }

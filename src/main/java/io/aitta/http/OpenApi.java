@@ -39,17 +39,18 @@ final class OpenApi {
                 .put("version", "1")
                 .put(
                         "description",
-                        "The cluster and one node of it over HTTP. Messages are those of the gRPC service"
-                                + " aitta.v1.Admin; 64-bit numbers are strings.");
+                        "Administers the cluster and this node over HTTP. The messages are those of the gRPC service"
+                                + " aitta.v1.Admin. 64-bit numbers are strings.");
         var paths = document.putObject("paths");
         for (ApiRoute route : routes) {
             at(paths, ApiServer.PREFIX + route.path())
                     .set(route.method().name().toLowerCase(Locale.ROOT), operation(route));
         }
-        at(paths, ApiServer.PREFIX + PATH).set("get", plain("GetOpenApi", "This document.", "application/json"));
+        at(paths, ApiServer.PREFIX + PATH)
+                .set("get", plain("GetOpenApi", "Returns this OpenAPI document.", "application/json"));
         at(paths, "/startup").set("get", health("Startup", "Whether the node has started."));
         at(paths, "/ready").set("get", health("Ready", "Whether the node can serve requests."));
-        at(paths, "/alive").set("get", health("Alive", "Whether the node works without a restart."));
+        at(paths, "/alive").set("get", health("Alive", "Whether the node works. If not, restart it."));
         var components = document.putObject("components").putObject("schemas");
         schemas.forEach(components::set);
         return document;

@@ -13,7 +13,8 @@ import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
-import com.google.rpc.Code;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +42,7 @@ final class RequestReader {
      * @param variables the values of the path's variables, in their order
      * @param query the parameters, decoded
      * @param body JSON, or empty
-     * @throws ApiProblem with the name of the wrong field
+     * @throws Problem with the name of the wrong field
      */
     static Message read(ApiRoute route, List<String> variables, List<Pair<String, String>> query, String body) {
         var reader = new RequestReader(route);
@@ -81,9 +82,8 @@ final class RequestReader {
                         + e.getLocation().getColumnNr() + ")";
     }
 
-    private static ApiProblem malformed(String why) {
-        return ApiProblem.of(
-                Code.INVALID_ARGUMENT, "MALFORMED_REQUEST", "the body is not valid JSON for this request: " + why);
+    private static Problem malformed(String why) {
+        return Problem.of(ErrorReason.MALFORMED_REQUEST, "the body is not valid JSON for this request: " + why);
     }
 
     private void addAll(ObjectNode body) {
@@ -137,8 +137,8 @@ final class RequestReader {
         return message.build();
     }
 
-    private static ApiProblem bad(String field, String message) {
-        return ApiProblem.inField(Code.INVALID_ARGUMENT, "BAD_FIELD", field, message);
+    private static Problem bad(String field, String message) {
+        return Problem.inField(ErrorReason.BAD_FIELD, field, message);
     }
 
     private static String shortened(String text) {

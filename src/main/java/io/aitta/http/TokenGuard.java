@@ -1,6 +1,6 @@
 package io.aitta.http;
 
-import com.google.rpc.Code;
+import io.aitta.gateway.Problem;
 import io.aitta.security.Access;
 import io.aitta.security.AccessDenied;
 import io.aitta.security.Caller;
@@ -48,12 +48,7 @@ public final class TokenGuard implements HttpGuard {
             require(caller, wanted);
             return Verdict.admitted(who);
         } catch (AccessDenied denied) {
-            return Verdict.refused(
-                    who,
-                    ApiProblem.of(
-                            denied.reason().isUnauthenticated() ? Code.UNAUTHENTICATED : Code.PERMISSION_DENIED,
-                            denied.reason().name(),
-                            denied.getMessage()));
+            return Verdict.refused(who, Problem.of(denied));
         }
     }
 

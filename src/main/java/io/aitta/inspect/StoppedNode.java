@@ -1,22 +1,20 @@
 package io.aitta.inspect;
 
+import io.aitta.config.FileLocks;
 import io.aitta.journal.OfflineBinlog;
 import io.aitta.store.OfflineStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * The data of a node that is not running: a data directory, or only its {@code journal} or {@code store}. It is locked while
- * this is open, so that no node can start with it. Without permission to write, it cannot be locked.
+ * this is open, so that no node can start with it. A directory that this process cannot write to is not locked.
  */
 public final class StoppedNode implements AutoCloseable {
     private final Path directory;
@@ -52,14 +50,7 @@ public final class StoppedNode implements AutoCloseable {
             return; // it is read-only or does not exist
         }
         try {
-            var channel = FileChannel.open(path, StandardOpenOption.WRITE);
-            locks.add(channel);
-            FileLock lock = channel.tryLock();
-            if (lock == null) {
-                throw inUse();
-            }
-        } catch (OverlappingFileLockException heldHere) {
-            throw inUse();
+            locks.add(FileLocks.lock(path, byThisProcess -> inUse()));
         } catch (IOException e) {
             throw InspectionException.nothingThere(directory + " cannot be locked: " + e);
         }

@@ -13,9 +13,9 @@ final class Futures {
     /** @param result must be quick, because it runs on the journal's thread. Callbacks of the returned future run elsewhere */
     static <A, B> Future<B> toScala(CompletionStage<A> stage, Function<A, B> result) {
         Promise<B> promise = Promise.apply();
-        stage.whenComplete((value, failure) -> {
+        stage.thenApply(result).whenComplete((value, failure) -> {
             if (failure == null) {
-                promise.success(result.apply(value));
+                promise.success(value);
             } else {
                 promise.failure(failure instanceof CompletionException ? failure.getCause() : failure);
             }

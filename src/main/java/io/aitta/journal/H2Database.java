@@ -1,6 +1,7 @@
 package io.aitta.journal;
 
 import io.aitta.config.DataDirectory;
+import io.aitta.config.DurableFile;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -119,9 +120,7 @@ final class H2Database extends SqlDatabase {
             Files.writeString(
                     marker,
                     "This directory holds the binlogs of an Aitta node. Without them the node must not start under its old id.\n");
-            try (FileChannel directory = FileChannel.open(marker.getParent(), StandardOpenOption.READ)) {
-                directory.force(true);
-            }
+            DurableFile.forceNames(marker.getParent());
         } catch (IOException e) {
             throw new JournalException(
                     "the journal directory " + marker.getParent() + " cannot be written: " + e.getMessage(), e);

@@ -12,8 +12,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
-import org.apache.pekko.actor.ClassicActorSystemProvider;
-import org.apache.pekko.serialization.SerializationExtension;
 
 /**
  * A node's journal: the database with the binlogs of all its replicas. It is opened before the ActorSystem starts, and closed
@@ -36,7 +34,7 @@ public final class Journal implements AutoCloseable {
     private static final Map<String, Journal> OPEN = new ConcurrentHashMap<>();
 
     private final String instance = UUID.randomUUID().toString();
-    private final BinlogPurge purge = new BinlogPurge(this::of);
+    private final Binlogs binlogs = new Binlogs(this);
     private final JournalEngine tables;
     /**
      * The engine for the topology. It is the same as {@link #tables} unless that is in RocksDB, because the topology's history
@@ -113,13 +111,9 @@ public final class Journal implements AutoCloseable {
         return ConfigFactory.empty().withValue(INSTANCE, ConfigValueFactory.fromAnyRef(instance));
     }
 
-    public BinlogPurge purge() {
-        return purge;
-    }
-
-    /** @param system an actor system that was started with {@link #overrides()}; its serializers decode the events */
-    public BinlogReader reader(ClassicActorSystemProvider system) {
-        return new BinlogReader(this, new Codec(SerializationExtension.get(system)));
+    /** Access to the binlogs without the actors that own them. */
+    public Binlogs binlogs() {
+        return binlogs;
     }
 
     /** The size of the waiting writes in bytes. */

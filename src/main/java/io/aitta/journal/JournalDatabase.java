@@ -17,7 +17,7 @@ interface JournalDatabase {
      */
     BinlogRows openForWriting() throws SQLException;
 
-    /** Rows to read from. Refused while the database is not open for writing. */
+    /** Returns the rows for a reader. Fails while the database is not open for writing. */
     BinlogRows openForReading() throws SQLException;
 
     /** Commits the writer's transaction. Readers then see its changes. */

@@ -36,6 +36,9 @@ import slick.jdbc.JdbcProfile;
  */
 public final class JournalEventDao implements JournalDao {
     private static final int MAX_BATCH_BYTES = 4 << 20;
+    /** The plugin's sign that no event was rejected. An event that cannot be kept fails the whole write. */
+    private static final Seq<Try<BoxedUnit>> ALL_WRITTEN =
+            CollectionConverters.asScala(List.<Try<BoxedUnit>>of()).toList();
 
     private final Journal journal;
     private final Codec codec;
@@ -53,42 +56,28 @@ public final class JournalEventDao implements JournalDao {
 
     @Override
     public Future<Seq<Try<BoxedUnit>>> asyncWriteMessages(Seq<AtomicWrite> messages) {
-        List<Try<BoxedUnit>> outcomes = new ArrayList<>(messages.size());
-        List<EventRow> rows = new ArrayList<>(messages.size());
-        boolean allWell = true;
+        String persistenceId = messages.head().persistenceId();
+        List<EventRow> rows = new ArrayList<>();
         for (AtomicWrite write : CollectionConverters.asJava(messages)) {
-            Try<List<EventRow>> encoded = Try.apply(() -> encode(write));
-            allWell &= encoded.isSuccess();
-            if (encoded.isSuccess()) {
-                rows.addAll(encoded.get());
+            for (PersistentRepr event : CollectionConverters.asJava(write.payload())) {
+                rows.add(encode(event));
             }
-            outcomes.add(encoded.map(done -> BoxedUnit.UNIT));
         }
-        List<Try<BoxedUnit>> answer = allWell ? List.of() : outcomes;
-        Seq<Try<BoxedUnit>> result = CollectionConverters.asScala(answer).toList();
-        return Futures.toScala(
-                journal.of(messages.head().persistenceId())
-                        .writer()
-                        .insert(messages.head().persistenceId(), rows),
-                done -> result);
+        return Futures.toScala(journal.of(persistenceId).writer().insert(persistenceId, rows), done -> ALL_WRITTEN);
     }
 
-    private List<EventRow> encode(AtomicWrite write) {
-        List<EventRow> rows = new ArrayList<>(write.size());
-        for (PersistentRepr event : CollectionConverters.asJava(write.payload())) {
-            if (event.payload() instanceof Tagged || event.metadata().isDefined()) {
-                throw new JournalException("event " + event.sequenceNr() + " of " + event.persistenceId()
-                        + " has tags or metadata, which this journal does not keep");
-            }
-            rows.add(codec.encode(
-                    event.sequenceNr(), event.writerUuid(), event.timestamp(), event.manifest(), event.payload()));
+    private EventRow encode(PersistentRepr event) {
+        if (event.payload() instanceof Tagged || event.metadata().isDefined()) {
+            throw new JournalException("event " + event.sequenceNr() + " of " + event.persistenceId()
+                    + " has tags or metadata, which this journal does not keep");
         }
-        return rows;
+        return codec.encode(
+                event.sequenceNr(), event.writerUuid(), event.timestamp(), event.manifest(), event.payload());
     }
 
     @Override
     public Future<BoxedUnit> delete(String persistenceId, long toSequenceNr) {
-        return Futures.toScala(journal.purge().delete(persistenceId, toSequenceNr), done -> BoxedUnit.UNIT);
+        return Futures.toScala(journal.binlogs().delete(persistenceId, toSequenceNr), done -> BoxedUnit.UNIT);
     }
 
     @Override

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A few threads that read from the journal, each with a connection, so that a replay never waits for a commit. Futures
- * complete on these threads: what is attached to them must not block. Nobody may interrupt the threads: an interrupted
+ * complete on these threads, so their callbacks must not block. Nobody may interrupt the threads: an interrupted
  * thread would close the file under H2.
  */
 final class JournalReaders implements AutoCloseable {
@@ -70,7 +70,9 @@ final class JournalReaders implements AutoCloseable {
                 rows = database.openForReading();
             }
             result = work.on(rows, numbers.of(persistenceId));
-        } catch (SQLException | RuntimeException e) {
+        } catch (Exception | Error e) {
+            // Pekko's serializers also throw checked exceptions, which they do not declare. Callers must be told
+            // of errors too, because a replica would wait for its binlog for ever.
             close(rows);
             closeIdle();
             future.completeExceptionally(new JournalException("reading from the journal failed: " + e.getMessage(), e));

@@ -36,13 +36,12 @@ final class JournalWriter implements AutoCloseable {
     private final AtomicLong queuedBytes = new AtomicLong();
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
     private volatile boolean closing;
-    /** The time since which the writer's present work has waited; null if it is idle. */
+    /** The time when the oldest work in progress arrived; null if the writer is idle. */
     private volatile Long busySinceNanos;
     /** The reason why the journal is closed; null while it is open. */
     private volatile String closedBecause;
 
-    // Used only by the writer thread.
-    /** Null while the database is not open. */
+    /** Null while the database is not open. This field and the following ones are used only by the writer thread. */
     private BinlogRows rows;
 
     private Exception whyClosed;
@@ -66,12 +65,16 @@ final class JournalWriter implements AutoCloseable {
             this.work = work;
         }
 
+        void run(BinlogRows rows, ReplicaNumbers numbers) throws SQLException {
+            result = work.on(rows, numbers.of(persistenceId));
+        }
+
         void succeed() {
             future.complete(result);
         }
     }
 
-    /** Opens the database on the calling thread, so that what is wrong with it is thrown here. */
+    /** Opens the database on the calling thread, so that the caller gets its errors. */
     JournalWriter(JournalDatabase database, JournalSettings settings, ReplicaNumbers numbers, JournalMetrics metrics)
             throws SQLException {
         this.metrics = metrics;
@@ -138,7 +141,7 @@ final class JournalWriter implements AutoCloseable {
 
     private void run() {
         List<Task<?>> group = new ArrayList<>();
-        while (true) {
+        while (!closing || !queue.isEmpty()) {
             try {
                 Task<?> first = next();
                 busySinceNanos = first == null ? System.nanoTime() : first.askedNanos;
@@ -148,12 +151,13 @@ final class JournalWriter implements AutoCloseable {
                 } else {
                     reopenIfNeeded();
                 }
-                if (first != null && first.work == null) {
-                    return;
-                }
                 tidy();
             } catch (InterruptedException e) {
                 LOG.error("the journal's writer was interrupted, which should never happen; it continues");
+            } catch (Error e) {
+                // This may be a failed assertion in the driver, or worse. The callers must be told, and the writer must
+                // continue, because nobody would start it again.
+                giveUp(group, new JournalException("the journal's writer failed: " + e, e));
             } finally {
                 busySinceNanos = null;
                 group.clear();
@@ -176,14 +180,6 @@ final class JournalWriter implements AutoCloseable {
         long bytes = 0;
         for (Task<?> task = first; task != null; task = queue.poll()) {
             queuedBytes.addAndGet(-task.bytes);
-            if (task.work == null) {
-                if (task != first) {
-                    // The journal is closing. This task goes back into the queue, so that it ends after all earlier
-                    // ones.
-                    queue.add(task);
-                }
-                return;
-            }
             group.add(task);
             bytes += task.bytes;
             if (bytes >= settings.groupBytes() || group.size() >= MAX_GROUP) {
@@ -193,25 +189,18 @@ final class JournalWriter implements AutoCloseable {
     }
 
     private void writeGroup(List<Task<?>> group) {
-        if (group.isEmpty()) {
-            return;
-        }
         if (!reopenIfNeeded()) {
             failAll(group, whyClosed);
             return;
         }
         try {
             commitAndForce(group);
-        } catch (RowAtFault e) {
-            oneByOne(group, e);
-            return;
         } catch (SQLException | RuntimeException e) {
-            giveUp(group, e);
-            return;
-        } catch (Error e) {
-            // This may be a failed assertion in the driver, or worse. The callers must be told, and the writer must
-            // continue.
-            giveUp(group, new JournalException("the journal's writer failed: " + e, e));
+            if (isOfTheRow(e)) {
+                oneByOne(group, e);
+            } else {
+                giveUp(group, e);
+            }
             return;
         }
         group.forEach(Task::succeed);
@@ -224,7 +213,7 @@ final class JournalWriter implements AutoCloseable {
     }
 
     /** Undoes a transaction of which one row cannot be written, and repeats its tasks one by one. */
-    private void oneByOne(List<Task<?>> group, RowAtFault fault) {
+    private void oneByOne(List<Task<?>> group, Exception fault) {
         try {
             database.rollback();
         } catch (SQLException e) {
@@ -233,7 +222,7 @@ final class JournalWriter implements AutoCloseable {
             return;
         }
         if (group.size() == 1) {
-            group.get(0).future.completeExceptionally(fault.getCause());
+            group.get(0).future.completeExceptionally(fault);
             return;
         }
         for (Task<?> task : group) {
@@ -241,7 +230,7 @@ final class JournalWriter implements AutoCloseable {
         }
     }
 
-    private void commitAndForce(List<Task<?>> group) throws SQLException, RowAtFault {
+    private void commitAndForce(List<Task<?>> group) throws SQLException {
         long begun = System.nanoTime();
         for (Task<?> task : group) {
             if (task.assignsNumber) {
@@ -249,7 +238,7 @@ final class JournalWriter implements AutoCloseable {
             }
         }
         for (Task<?> task : group) {
-            runTask(task);
+            task.run(rows, numbers);
         }
         database.commit();
         long written = System.nanoTime();
@@ -257,23 +246,13 @@ final class JournalWriter implements AutoCloseable {
         metrics.wrote(group.size(), written - begun, System.nanoTime() - written);
     }
 
-    private <T> void runTask(Task<T> task) throws SQLException, RowAtFault {
-        try {
-            task.result = task.work.on(rows, numbers.of(task.persistenceId));
-        } catch (SQLException e) {
-            if (isOfTheRow(e)) {
-                throw new RowAtFault(e);
-            }
-            throw e;
-        } catch (JournalException e) {
-            throw new RowAtFault(e);
-        }
-    }
-
-    /** Whether a single row is the cause: class 22 is a value that does not fit, class 23 a row that exists already. */
-    private static boolean isOfTheRow(SQLException e) {
-        String state = e.getSQLState();
-        return state != null && (state.startsWith("22") || state.startsWith("23"));
+    /**
+     * Whether the database works, but a single row cannot be written. In SQL, class 22 is a value that does not fit, and class 23
+     * a row that exists already.
+     */
+    private static boolean isOfTheRow(Exception e) {
+        String state = e instanceof SQLException sql && sql.getSQLState() != null ? sql.getSQLState() : "";
+        return e instanceof JournalException || state.startsWith("22") || state.startsWith("23");
     }
 
     private void open() throws SQLException {
@@ -331,14 +310,7 @@ final class JournalWriter implements AutoCloseable {
     private void failQueued() {
         List<Task<?>> queued = new ArrayList<>();
         queue.drainTo(queued);
-        for (Task<?> task : queued) {
-            if (task.work == null) {
-                queue.add(task);
-            } else {
-                queuedBytes.addAndGet(-task.bytes);
-            }
-        }
-        queued.removeIf(task -> task.work == null);
+        queued.forEach(task -> queuedBytes.addAndGet(-task.bytes));
         failAll(queued, whyClosed);
     }
 
@@ -371,11 +343,11 @@ final class JournalWriter implements AutoCloseable {
             return;
         }
         closing = true;
-        Task<Void> last = new Task<>("", false, 0, null);
+        // Wakes the thread if it waits for work.
+        queue.add(new Task<>("", false, 0, (binlog, replica) -> null));
         try {
-            queue.add(last);
             thread.join();
-            // Tasks that were queued after the last one.
+            // Tasks that were queued when the thread had ended.
             List<Task<?>> late = new ArrayList<>();
             queue.drainTo(late);
             failAll(late, new JournalException("the journal is closed"));
@@ -385,15 +357,6 @@ final class JournalWriter implements AutoCloseable {
             throw new JournalException("closing the journal was interrupted", e);
         } catch (SQLException e) {
             throw new JournalException("closing the journal failed: " + e.getMessage(), e);
-        }
-    }
-
-    /** The rows of one task cannot be written, but the database works. */
-    private static final class RowAtFault extends Exception {
-        private static final long serialVersionUID = 1L;
-
-        RowAtFault(Exception cause) {
-            super(cause);
         }
     }
 }

@@ -9,8 +9,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A PostgreSQL database, which several nodes may share. It forces at commit by itself ({@code synchronous_commit} is set
- * on, whatever the server's default) and keeps its size in bounds by itself.
+ * A PostgreSQL database, which several nodes may share. It forces data to disk with each commit, because this class turns
+ * {@code synchronous_commit} on, and it limits its size by itself.
  */
 final class PostgresDatabase extends SqlDatabase {
     private static final Logger LOG = LoggerFactory.getLogger(PostgresDatabase.class);
@@ -83,7 +83,7 @@ final class PostgresDatabase extends SqlDatabase {
     @Override
     void abandon(Connection failed) {
         try {
-            failed.close();
+            close(failed);
         } catch (SQLException e) {
             LOG.warn("closing a failed connection to {} failed too", settings.postgresUrl(), e);
         }

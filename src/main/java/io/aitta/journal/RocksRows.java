@@ -38,13 +38,8 @@ final class RocksRows implements BinlogRows {
     private final RocksDatabase database;
     /** Null for a reader. */
     private final WriteBatch changes;
-    /**
-     * The newest event of each replica that was written since the database was opened: by committed transactions, and by the open
-     * one.
-     */
+    /** The newest event of each replica that was written, by the open transaction too. Forgotten when one is rolled back. */
     private final Map<Integer, Long> newest = new HashMap<>();
-
-    private final Map<Integer, Long> added = new HashMap<>();
     /** Replicas that the open transaction removes. */
     private final List<Integer> removed = new ArrayList<>();
 
@@ -73,14 +68,16 @@ final class RocksRows implements BinlogRows {
 
     /** @param reclaimer frees the space of binlogs that were removed as a whole; the space of other rows is freed with time */
     void committed(Reclaimer reclaimer) {
-        newest.putAll(added);
-        newest.keySet().removeAll(removed);
-        removed.forEach(replica -> reclaimer.reclaim(key(EVENT, replica, 0), key(EVENT, replica + 1, 0)));
-        rolledBack();
+        removed.forEach(replica -> {
+            newest.remove(replica);
+            reclaimer.reclaim(key(EVENT, replica, 0), key(EVENT, replica + 1, 0));
+        });
+        removed.clear();
+        changes.clear();
     }
 
     void rolledBack() {
-        added.clear();
+        newest.clear();
         removed.clear();
         changes.clear();
     }
@@ -171,7 +168,7 @@ final class RocksRows implements BinlogRows {
 
     @Override
     public void insert(int replica, List<EventRow> events) throws SQLException {
-        Long last = added.getOrDefault(replica, newest.get(replica));
+        Long last = newest.get(replica);
         if (last == null) {
             last = newest(replica);
         }
@@ -183,7 +180,7 @@ final class RocksRows implements BinlogRows {
             last = event.sequenceNumber();
             change(batch -> batch.put(key(EVENT, replica, event.sequenceNumber()), encode(event)));
         }
-        added.put(replica, last);
+        newest.put(replica, last);
     }
 
     @Override
@@ -194,13 +191,13 @@ final class RocksRows implements BinlogRows {
     }
 
     @Override
-    public BinlogReader.Size size(int replica) throws SQLException {
+    public Binlogs.Size size(int replica) throws SQLException {
         var size = new long[2];
         each(EVENT, replica, 0, Long.MAX_VALUE, Long.MAX_VALUE, (sequenceNumber, row) -> {
             size[0]++;
             size[1] += payloadBytes(row);
         });
-        return new BinlogReader.Size(size[0], size[1]);
+        return new Binlogs.Size(size[0], size[1]);
     }
 
     private interface RowVisitor {

@@ -8,7 +8,7 @@ import org.h2.store.fs.FilePathWrapper;
 /**
  * H2's file system {@code sealed:}, which makes forced data survive a power failure: see {@link SealedFile}. It can wrap any
  * other file system of H2. A number may follow ({@code sealed:3:}): H2 identifies databases by name, and the number
- * distinguishes a reopened database. Public, with a public constructor, because H2 makes instances of it.
+ * distinguishes a reopened database. Public, with a public constructor, because H2 creates the instances.
  */
 public final class SealedFilePath extends FilePathWrapper {
     static final String SCHEME = "sealed";

@@ -19,7 +19,11 @@ abstract class SqlDatabase implements JournalDatabase {
     /** A connection with auto-commit. */
     abstract Connection connectReader() throws SQLException;
 
-    /** Leaves a connection, and the database if it is ours alone, as a crash would. Never throws. */
+    /**
+     * Releases a failed connection, and an embedded database with it, as a crash would. Never throws.
+     *
+     * @param failed null if it could not be opened
+     */
     abstract void abandon(Connection failed);
 
     /** @param open null if the database was abandoned */
@@ -62,7 +66,7 @@ abstract class SqlDatabase implements JournalDatabase {
         writer = null;
     }
 
-    /** Makes the tables that are missing and refuses those of another version. Commits. */
+    /** Creates missing tables, refuses tables of another version, and commits. */
     static void prepare(Connection writer, String ddlResource) throws SQLException {
         try (Statement statement = writer.createStatement()) {
             for (String sql : read(ddlResource).split(";")) {

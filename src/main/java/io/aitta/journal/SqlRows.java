@@ -157,11 +157,11 @@ final class SqlRows implements BinlogRows {
     }
 
     @Override
-    public BinlogReader.Size size(int replica) throws SQLException {
+    public Binlogs.Size size(int replica) throws SQLException {
         return first(
                         "SELECT COUNT(*), COALESCE(SUM(OCTET_LENGTH(payload)), 0) FROM aitta_event"
                                 + " WHERE row_key BETWEEN ? AND ?",
-                        row -> new BinlogReader.Size(row.getLong(1), row.getLong(2)),
+                        row -> new Binlogs.Size(row.getLong(1), row.getLong(2)),
                         RowKey.of(replica, 0),
                         RowKey.of(replica, RowKey.MAX_SEQUENCE))
                 .orElseThrow();

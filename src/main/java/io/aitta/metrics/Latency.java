@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.stream.DoubleStream;
 
-/** The buckets of latency histograms. They are the same everywhere, so that counts can be added over operations, tables and nodes. */
+/** The buckets of latency histograms, which are the same everywhere, so that counts can be added up. */
 public final class Latency {
     private static final double[] BOUNDS_MILLIS = {
         0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000

@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Predicate;
 
 /**
@@ -33,15 +32,15 @@ public final class RequestMetrics {
     private final List<Operation> operations = new CopyOnWriteArrayList<>();
     private final Map<String, Counter> refusals = new ConcurrentHashMap<>();
 
-    /** @param mostTables that have a label of their own */
+    /** @param mostTables maximum number of tables with their own label */
     RequestMetrics(MeterRegistry registry, int mostTables) {
         this.registry = registry;
         this.labels = new TableLabels(mostTables);
     }
 
-    /** @param known returns whether a table exists. It is called with requests, so it must be fast */
-    public void tablesAre(Predicate<String> known) {
-        labels.exist(known);
+    /** @param known returns whether a table exists; must be fast, because requests call it */
+    public void setKnownTables(Predicate<String> known) {
+        labels.setKnownTables(known);
     }
 
     /**
@@ -121,7 +120,7 @@ public final class RequestMetrics {
         private final String name;
         private final Kind kind;
         private final Map<String, TableMeters> tables = new ConcurrentHashMap<>();
-        private final AtomicReferenceArray<Counter> streams = new AtomicReferenceArray<>(Outcome.values().length);
+        private final Map<Outcome, Counter> streams = new ConcurrentHashMap<>();
 
         private Operation(String name, Kind kind) {
             this.name = name;
@@ -138,16 +137,12 @@ public final class RequestMetrics {
 
         /** Counts a stream that has ended. */
         public void streamEnded(Outcome outcome) {
-            var counter = streams.get(outcome.ordinal());
-            if (counter == null) {
-                counter = Counter.builder("aitta.streams.ended")
-                        .description("Watches and streamed scans that have ended")
-                        .tag("operation", name)
-                        .tag("outcome", outcome.label())
-                        .register(registry);
-                streams.set(outcome.ordinal(), counter);
-            }
-            counter.increment();
+            streams.computeIfAbsent(outcome, is -> Counter.builder("aitta.streams.ended")
+                            .description("Watches and streamed scans that have ended")
+                            .tag("operation", name)
+                            .tag("outcome", is.label())
+                            .register(registry))
+                    .increment();
         }
 
         /**
@@ -169,7 +164,7 @@ public final class RequestMetrics {
     private final class TableMeters {
         private final String operation;
         private final String table;
-        private final AtomicReferenceArray<Timer> timers = new AtomicReferenceArray<>(Outcome.values().length);
+        private final Map<Outcome, Timer> timers = new ConcurrentHashMap<>();
 
         TableMeters(String operation, String table) {
             this.operation = operation;
@@ -177,21 +172,17 @@ public final class RequestMetrics {
         }
 
         Timer timer(Outcome outcome) {
-            var timer = timers.get(outcome.ordinal());
-            return timer != null ? timer : make(outcome);
-        }
-
-        /** Creates a timer. If two threads do so, the registry gives both the same one. */
-        private Timer make(Outcome outcome) {
-            var timer = Timer.builder("aitta.request.duration")
-                    .description("Time from reading a request to answering it")
-                    .tag("operation", operation)
-                    .tag("table", table)
-                    .tag("outcome", outcome.label())
-                    .serviceLevelObjectives(Latency.bounds())
-                    .register(registry);
-            timers.set(outcome.ordinal(), timer);
-            return timer;
+            // Without this look-up, each request would allocate the function below.
+            var timer = timers.get(outcome);
+            return timer != null
+                    ? timer
+                    : timers.computeIfAbsent(outcome, is -> Timer.builder("aitta.request.duration")
+                            .description("Time from reading a request to answering it")
+                            .tag("operation", operation)
+                            .tag("table", table)
+                            .tag("outcome", is.label())
+                            .serviceLevelObjectives(Latency.bounds())
+                            .register(registry));
         }
 
         /**
@@ -201,27 +192,19 @@ public final class RequestMetrics {
          */
         long addTo(long[] counts) {
             long failed = 0;
-            for (Outcome outcome : Outcome.values()) {
-                var timer = timers.get(outcome.ordinal());
-                if (timer == null) {
-                    continue;
-                }
-                if (outcome.isFailure()) {
-                    failed += timer.count();
+            for (var timer : timers.entrySet()) {
+                if (timer.getKey().isFailure()) {
+                    failed += timer.getValue().count();
                 } else {
-                    Latency.add(timer, counts);
+                    Latency.add(timer.getValue(), counts);
                 }
             }
             return failed;
         }
 
         void remove() {
-            for (int i = 0; i < timers.length(); i++) {
-                var timer = timers.getAndSet(i, null);
-                if (timer != null) {
-                    registry.remove(timer);
-                }
-            }
+            timers.values().forEach(registry::remove);
+            timers.clear();
         }
     }
 }

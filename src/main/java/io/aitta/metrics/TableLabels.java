@@ -22,8 +22,8 @@ final class TableLabels {
         this.most = most;
     }
 
-    /** @param known whether there is such a table; cheap */
-    void exist(Predicate<String> known) {
+    /** @param known returns whether a table exists; must be fast */
+    void setKnownTables(Predicate<String> known) {
         exists = known;
     }
 

@@ -14,10 +14,9 @@ import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.orchestrator.ChangeQueue.Waiting;
 import io.aitta.orchestrator.MetaStore.Resolved;
 import io.aitta.orchestrator.Orchestrator.Phase;
-import io.aitta.orchestrator.Orchestrator.Surroundings;
+import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
-import io.aitta.orchestrator.OrchestratorMessage.Report;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +25,6 @@ import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.PreRestart;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
 
 /**
@@ -44,7 +42,6 @@ final class Active extends Phase {
     private final RecentRequests recent;
     private final FormerReplicas former;
     private final AutoCloseable subscription;
-    private final CreationsUnderWay creations = new CreationsUnderWay();
     // Limited by the number of nodes in the Pekko cluster.
     private final Map<NodeId, Hello> registrations = new LinkedHashMap<>();
     // At most one for each partition: reports of unknown partitions are ignored.
@@ -55,7 +52,8 @@ final class Active extends Phase {
     // The change that is being written; null if there is none.
     private Work work;
     private boolean isAnswered;
-    // A newer epoch exists since this orchestrator began, so an earlier one's unfinished write can no longer succeed.
+    // Whether an epoch was written since this orchestrator began. After that, an unfinished write of an earlier
+    // orchestrator can no longer succeed.
     private boolean hasWritten;
 
     private sealed interface Work {
@@ -68,22 +66,18 @@ final class Active extends Phase {
         record Asked(Waiting waiting) implements Work {}
     }
 
-    Active(
-            Surroundings surroundings,
-            ActorContext<OrchestratorMessage> context,
-            Topology loaded,
-            RecentRequests recent) {
-        super(surroundings, context);
-        context.getLog().info("The orchestrator is active: {}", loaded);
+    Active(SharedState shared, Topology loaded, RecentRequests recent) {
+        super(shared);
+        log().info("The orchestrator is active: {}", loaded);
         topology = loaded;
         this.recent = recent;
-        writer = new ChangeWriter(its, context);
-        former = new FormerReplicas(its, context);
-        its.outlet.accept(new TopologySpreader.Changed(topology, Optional.empty()));
-        conductor = new ConductorLoop(its, context, topology, commands -> conducted = commands);
-        var self = context.getSelf();
-        subscription = its.states.subscribe(() -> self.tell(new OrchestratorMessage.NodesChanged()));
-        its.hellos.values().forEach(this::greet);
+        writer = new ChangeWriter(shared);
+        former = new FormerReplicas(shared);
+        shared.outlet.accept(new TopologySpreader.Changed(topology, Optional.empty()));
+        conductor = new ConductorLoop(shared, topology, commands -> conducted = commands);
+        var self = getContext().getSelf();
+        subscription = shared.states.subscribe(() -> self.tell(new OrchestratorMessage.NodesChanged()));
+        shared.hellos.values().forEach(this::greet);
         next();
     }
 
@@ -98,8 +92,8 @@ final class Active extends Phase {
         on(builder, OrchestratorMessage.FormerReplicaGone.class, former::onGone);
         on(builder, OrchestratorMessage.AskStatus.class, ask -> ask.replyTo()
                 .tell(new OrchestratorReply.Status(conductor.planned())));
-        on(builder, OrchestratorMessage.NodesChanged.class, changed -> conductor.news());
-        on(builder, OrchestratorMessage.ConductNow.class, now -> conductor.onTime());
+        on(builder, OrchestratorMessage.NodesChanged.class, changed -> conductor.onNews());
+        on(builder, OrchestratorMessage.ConductNow.class, now -> conductor.onDue());
         on(builder, OrchestratorMessage.Conducted.class, conductor::onConducted);
         on(builder, OrchestratorMessage.Performed.class, done -> conductor.onPerformed(done.node(), done.declined()));
         on(builder, OrchestratorMessage.Reported.class, told -> conductor.onReported(told.node(), told.reports()));
@@ -136,7 +130,6 @@ final class Active extends Phase {
     @Override
     Behavior<OrchestratorMessage> onTick() {
         long now = System.nanoTime();
-        creations.answerLate(topology, now);
         if (work instanceof Work.Asked asked && !isAnswered && asked.waiting().isLate(now)) {
             isAnswered = true;
             var refused = writer.giveUp();
@@ -152,7 +145,7 @@ final class Active extends Phase {
 
     private void greet(Hello hello) {
         KnownCluster cluster = KnownCluster.of(topology);
-        if (Surroundings.rejectStranger(hello, cluster)) {
+        if (SharedState.rejectForeign(hello, cluster)) {
             return;
         }
         var decision = TopologyState.decide(topology, new TopologyCommand.RegisterNode(hello.node()));
@@ -168,25 +161,24 @@ final class Active extends Phase {
                 && !isAnswered
                 && asked.waiting().requestId().equals(change.asking().requestId());
         if (!isUnderWay) {
-            its.queue.offer(change, System.nanoTime());
+            shared.queue.offer(change, System.nanoTime());
         }
     }
 
-    private void onReports(List<Report> news) {
-        for (Report report : news) {
-            PrimaryReport decoded = report.decoded();
-            if (topology.partition(decoded.partition()).isPresent()) {
+    private void onReports(List<PrimaryReport> news) {
+        for (PrimaryReport report : news) {
+            if (topology.partition(report.partition()).isPresent()) {
                 reports.merge(
-                        decoded.partition(),
-                        decoded,
+                        report.partition(),
+                        report,
                         (a, b) -> b.primary().term().isNewerThan(a.primary().term()) ? b : a);
             }
         }
-        if (!windowPassed && !its.timers.isTimerActive(OrchestratorMessage.WindowPassed.class)) {
-            its.timers.startSingleTimer(
+        if (!windowPassed && !shared.timers.isTimerActive(OrchestratorMessage.WindowPassed.class)) {
+            shared.timers.startSingleTimer(
                     OrchestratorMessage.WindowPassed.class,
                     new OrchestratorMessage.WindowPassed(),
-                    its.settings.reportWindow());
+                    shared.settings.reportWindow());
         }
     }
 
@@ -222,16 +214,20 @@ final class Active extends Phase {
             conducted = null;
             return new Work.Conduct(commands);
         }
-        Waiting waiting = its.queue.poll();
+        Waiting waiting = shared.queue.poll();
         while (waiting != null && former.delays(waiting, topology)) {
-            waiting = its.queue.poll();
+            waiting = shared.queue.poll();
         }
         return waiting == null ? null : new Work.Asked(waiting);
     }
 
     private void begin(Work begun) {
-        if (begun instanceof Work.Asked asked && answerAgain(asked.waiting())) {
-            return;
+        if (begun instanceof Work.Asked asked) {
+            var answerBefore = recent.answerTo(asked.waiting().requestId());
+            if (answerBefore.isPresent()) {
+                asked.waiting().answer(answerBefore.get());
+                return;
+            }
         }
         Decision decision = decide(begun);
         if (decision instanceof Decision.Refused refused) {
@@ -252,39 +248,25 @@ final class Active extends Phase {
         }
     }
 
-    /** Answers a request that was answered before. False: it is new. */
-    private boolean answerAgain(Waiting waiting) {
-        var answer = recent.answerTo(waiting.requestId());
-        if (answer.isPresent()
-                && answer.get() instanceof OrchestratorReply.Done done
-                && waiting.change().order() instanceof Order.CreateTable create
-                && topology.table(create.name())
-                        .filter(table -> table.createdEpoch().value() == done.epoch())
-                        .isPresent()) {
-            created(create, waiting);
-        } else {
-            answer.ifPresent(waiting::answer);
-        }
-        return answer.isPresent();
-    }
-
     private Decision decide(Work begun) {
-        if (begun instanceof Work.Register register) {
-            return TopologyState.decide(
-                    topology, new TopologyCommand.RegisterNode(register.hello().node()));
-        }
-        if (begun instanceof Work.Report report) {
-            return TopologyState.decide(topology, new TopologyCommand.ReportPrimaries(report.reports()));
-        }
         if (begun instanceof Work.Conduct conduct) {
-            return Deciding.decideAll(topology, conduct.commands(), (command, refusal) -> log().info(
+            return TopologyState.decideAll(topology, conduct.commands(), (command, refusal) -> log().info(
                             "Skipped {}: {}", command, refusal.message()));
         }
-        return Deciding.decide(
+        return TopologyState.decide(topology, command(begun));
+    }
+
+    private TopologyCommand command(Work begun) {
+        if (begun instanceof Work.Register register) {
+            return new TopologyCommand.RegisterNode(register.hello().node());
+        }
+        if (begun instanceof Work.Report report) {
+            return new TopologyCommand.ReportPrimaries(report.reports());
+        }
+        return new TopologyCommand.Ordered(
                 ((Work.Asked) begun).waiting().change().order(),
-                topology,
-                its.settings.tableDefaults(),
-                its.states.up(),
+                shared.states.up(),
+                shared.settings.tableDefaults(),
                 System.currentTimeMillis());
     }
 
@@ -297,24 +279,25 @@ final class Active extends Phase {
     }
 
     private void onResult(Resolved result) {
-        if (result instanceof Resolved.Open) {
+        if (result instanceof Resolved.Undecided) {
             return;
         }
         Work settled = work;
         boolean wasAnswered = isAnswered;
         work = null;
-        if (result instanceof Resolved.Landed landed) {
-            boolean isOneStep = landed.now().epoch().equals(landed.change().epoch());
-            recent.landed(landed.change());
-            landed.change().events().forEach(this::tellOfMoves);
+        if (result instanceof Resolved.Committed committed) {
+            boolean isOneStep =
+                    committed.now().epoch().equals(committed.change().epoch());
+            recent.markDone(committed.change());
+            committed.change().events().forEach(this::tellOfMoves);
             takeOver(
-                    landed.now(),
-                    isOneStep ? Optional.of(EpochCodec.encode(landed.change())) : Optional.empty(),
-                    landed.since());
+                    committed.now(),
+                    isOneStep ? Optional.of(EpochCodec.encode(committed.change())) : Optional.empty(),
+                    committed.since());
             if (!wasAnswered) {
                 finish(settled, true);
             }
-        } else if (result instanceof Resolved.Lost lost) {
+        } else if (result instanceof Resolved.Superseded lost) {
             takeOver(lost.now(), Optional.empty(), lost.since());
             if (!wasAnswered) {
                 begin(settled);
@@ -336,8 +319,7 @@ final class Active extends Phase {
         topology = now;
         hasWritten = true;
         recent.addAll(since);
-        its.outlet.accept(new TopologySpreader.Changed(now, change));
-        creations.answerReady(now);
+        shared.outlet.accept(new TopologySpreader.Changed(now, change));
         conductor.topologyChanged(now);
     }
 
@@ -349,23 +331,13 @@ final class Active extends Phase {
         } else if (done instanceof Work.Conduct) {
             conductor.written(changed);
         } else if (done instanceof Work.Asked asked) {
-            var waiting = asked.waiting();
-            if (waiting.change().order() instanceof Order.CreateTable create) {
-                created(create, waiting);
-            } else {
-                answer(waiting, new OrchestratorReply.Done(topology.epoch().value(), 0));
-            }
+            answer(asked.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
         }
-    }
-
-    private void created(Order.CreateTable create, Waiting waiting) {
-        creations.add(topology.table(create.name()).orElseThrow(), waiting);
-        creations.answerReady(topology);
     }
 
     private void refuse(Work refused, Refusal refusal) {
         if (refused instanceof Work.Register register) {
-            Surroundings.reject(register.hello(), refusal.reason(), refusal.message());
+            SharedState.reject(register.hello(), refusal.reason(), refusal.message());
         } else if (refused instanceof Work.Asked asked) {
             refuse(asked.waiting(), refusal.reason().name(), refusal.message());
         }

@@ -8,7 +8,7 @@ import java.util.ArrayDeque;
  * thread-safe.
  */
 final class ChangeQueue {
-    /** @param answerBy a little before the client's deadline, on the monotonic clock */
+    /** @param answerBy see {@link ChangeQueue#answerBy} */
     record Waiting(Change change, long answerBy) {
         boolean isLate(long nowNanos) {
             return nowNanos - answerBy >= 0;
@@ -42,8 +42,13 @@ final class ChangeQueue {
             refuse(change, "OVERLOADED", capacity + " changes of the topology wait already; try again later");
             return;
         }
-        long margin = Math.min(MAX_MARGIN_MILLIS, asking.millisLeft() / 5);
-        waiting.add(new Waiting(change, nowNanos + (asking.millisLeft() - margin) * 1_000_000));
+        waiting.add(new Waiting(change, answerBy(asking.millisLeft(), nowNanos)));
+    }
+
+    /** The time to answer a request, a little before its deadline, so that the answer arrives in time. */
+    static long answerBy(long millisLeft, long nowNanos) {
+        long margin = Math.min(MAX_MARGIN_MILLIS, millisLeft / 5);
+        return nowNanos + (millisLeft - margin) * 1_000_000;
     }
 
     /** Answers a change that was never begun here. If an earlier orchestrator got it too, the outcome is unknown. */
@@ -58,7 +63,7 @@ final class ChangeQueue {
     }
 
     /** Puts a request that {@link #poll} returned back to the front. */
-    void goOn(Waiting taken) {
+    void putBack(Waiting taken) {
         waiting.addFirst(taken);
     }
 

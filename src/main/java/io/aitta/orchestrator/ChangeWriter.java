@@ -4,8 +4,7 @@ import io.aitta.core.topology.EpochChange;
 import io.aitta.core.topology.Topology;
 import io.aitta.orchestrator.MetaStore.Resolved;
 import io.aitta.orchestrator.MetaStore.Written;
-import io.aitta.orchestrator.Orchestrator.Surroundings;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import io.aitta.orchestrator.Orchestrator.SharedState;
 
 /**
  * Writes one change to {@code _meta}, and continues until the outcome is certain.
@@ -15,24 +14,22 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * thread.
  */
 final class ChangeWriter {
-    private static final Resolved OPEN = new Resolved.Open();
+    private static final Resolved UNDECIDED = new Resolved.Undecided();
     private static final String NOT_ANSWERED = "_meta has not answered yet";
 
-    private final Surroundings its;
-    private final ActorContext<OrchestratorMessage> context;
+    private final SharedState shared;
     // Null if no change is being written.
     private EpochChange change;
     private Topology after;
     // A write had an unknown outcome, and that has not been settled.
-    private boolean isOpen;
+    private boolean isUndecided;
     // The refusal of the last write; null while a write or a look-up is running.
     private Written.Refused refusal;
     private boolean isGivenUp;
     private String obstacle = NOT_ANSWERED;
 
-    ChangeWriter(Surroundings its, ActorContext<OrchestratorMessage> context) {
-        this.its = its;
-        this.context = context;
+    ChangeWriter(SharedState shared) {
+        this.shared = shared;
     }
 
     /** Why the change under way is not finished. */
@@ -44,7 +41,7 @@ final class ChangeWriter {
     void begin(EpochChange change, Topology after) {
         this.change = change;
         this.after = after;
-        isOpen = false;
+        isUndecided = false;
         isGivenUp = false;
         obstacle = NOT_ANSWERED;
         write();
@@ -66,41 +63,41 @@ final class ChangeWriter {
         return why;
     }
 
-    /** Returns {@link Resolved.Open} if the outcome is not certain yet, or if no change is being written. */
+    /** Returns {@link Resolved.Undecided} if the outcome is not certain yet, or if no change is being written. */
     Resolved onWritten(Written written) {
         if (change == null) {
-            return OPEN;
+            return UNDECIDED;
         }
         if (written instanceof Written.Done) {
-            var landed = new Resolved.Landed(change, after, new RecentRequests());
+            var committed = new Resolved.Committed(change, after, new RecentRequests());
             end();
-            return landed;
+            return committed;
         }
         if (written instanceof Written.Refused refused) {
             refusal = refused;
             obstacle = refused.message();
-            if (isGivenUp && !isOpen) {
+            if (isGivenUp && !isUndecided) {
                 end();
                 return new Resolved.Dropped();
             }
-            its.retryLater();
-            return OPEN;
+            shared.retryLater();
+            return UNDECIDED;
         }
         if (written instanceof Written.Unknown unknown) {
-            isOpen = true;
+            isUndecided = true;
             obstacle = unknown.message();
         }
-        resolve();
-        return OPEN;
+        shared.pipeToSelf(shared.meta.resolve(change), OrchestratorMessage.ResolveFinished::new);
+        return UNDECIDED;
     }
 
     /** Like {@link #onWritten}. */
     Resolved onResolved(Resolved resolved) {
         if (change == null) {
-            return OPEN;
+            return UNDECIDED;
         }
-        if (resolved instanceof Resolved.Open) {
-            its.retryLater();
+        if (resolved instanceof Resolved.Undecided) {
+            shared.retryLater();
         } else {
             end();
         }
@@ -124,23 +121,17 @@ final class ChangeWriter {
     }
 
     private boolean mayHaveHappened() {
-        return isOpen || refusal == null;
+        return isUndecided || refusal == null;
     }
 
     private void end() {
         change = null;
         after = null;
-        its.timers.cancel(new OrchestratorMessage.RetryNow());
+        shared.timers.cancel(new OrchestratorMessage.RetryNow());
     }
 
     private void write() {
         refusal = null;
-        context.pipeToSelf(
-                its.meta.append(change, after), (written, failure) -> new OrchestratorMessage.WriteFinished(written));
-    }
-
-    private void resolve() {
-        context.pipeToSelf(
-                its.meta.resolve(change), (resolved, failure) -> new OrchestratorMessage.ResolveFinished(resolved));
+        shared.pipeToSelf(shared.meta.append(change, after), OrchestratorMessage.WriteFinished::new);
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.config.DurableFile;
 import io.aitta.core.NodeId;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Topology;
@@ -11,12 +12,9 @@ import io.aitta.proto.record.v1.MetaMemberRecord;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Optional;
 import java.util.zip.CRC32C;
 import org.slf4j.Logger;
@@ -24,9 +22,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps what a node knows of its cluster across restarts, in two files of the data directory: {@code cluster.bin} and
- * {@code topology.bin}. Each has a CRC32C (4 bytes, big endian) and a record. A new version is written to another file,
- * forced to disk and renamed, so a crash leaves either the old or the new version. Thread-safe; every method may block on
- * the disk.
+ * {@code topology.bin}. Each has a CRC32C (4 bytes, big endian) and a record. Thread-safe; every method may block on the
+ * disk.
  */
 public final class ClusterFile {
     private static final Logger log = LoggerFactory.getLogger(ClusterFile.class);
@@ -148,21 +145,10 @@ public final class ClusterFile {
     }
 
     private static void replace(Path file, byte[] record) {
-        Path fresh = file.resolveSibling(file.getFileName() + ".new");
-        var buffer = ByteBuffer.allocate(Integer.BYTES + record.length);
-        buffer.putInt(crc(record)).put(record).flip();
+        var content = ByteBuffer.allocate(Integer.BYTES + record.length);
+        content.putInt(crc(record)).put(record);
         try {
-            try (var channel = FileChannel.open(
-                    fresh, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
-                while (buffer.hasRemaining()) {
-                    channel.write(buffer);
-                }
-                channel.force(true);
-            }
-            Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-            try (var directory = FileChannel.open(file.toAbsolutePath().getParent(), StandardOpenOption.READ)) {
-                directory.force(true);
-            }
+            DurableFile.replace(file, content.array());
         } catch (IOException e) {
             throw new UncheckedIOException("cannot write " + file + ": " + e.getMessage(), e);
         }

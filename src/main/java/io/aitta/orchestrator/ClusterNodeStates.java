@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import io.aitta.core.NodeId;
+import io.aitta.partition.EssentialActors;
 import io.aitta.partition.peer.ClusterMembers;
 import io.aitta.partition.peer.NodeDirectory;
 import java.util.ArrayList;
@@ -26,7 +27,8 @@ public final class ClusterNodeStates implements NodeStates {
     /** Begins to watch the cluster of this system; until its first event, no member is known. */
     public static ClusterNodeStates start(ActorSystem<?> system) {
         var states = new ClusterNodeStates();
-        system.systemActorOf(
+        EssentialActors.start(
+                system,
                 Behaviors.<ClusterEvent.ClusterDomainEvent>setup(context -> {
                     var members = new ClusterMembers(context.getSystem());
                     // This subscription first reports the current members, with the same events as later changes.

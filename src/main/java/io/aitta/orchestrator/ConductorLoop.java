@@ -10,8 +10,7 @@ import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.conductor.Conductor;
 import io.aitta.core.topology.conductor.PartitionReport;
 import io.aitta.core.topology.conductor.StepOrder;
-import io.aitta.orchestrator.NodeStates.NodeState;
-import io.aitta.orchestrator.Orchestrator.Surroundings;
+import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.partition.Declined;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,7 +26,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -42,10 +40,10 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  */
 final class ConductorLoop {
     /** {@link Conductor#decide}. Called by one thread at a time. */
-    interface Conducting {
+    interface Decider {
         Conductor.Actions decide(
                 Topology topology,
-                Conductor.Nodes nodes,
+                Set<NodeId> up,
                 Map<PartitionId, PartitionReport> reports,
                 long nowNanos,
                 long wallMillis);
@@ -60,9 +58,9 @@ final class ConductorLoop {
     /** The pause after a failure, and after changes that were refused. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    private final Surroundings its;
+    private final SharedState shared;
     private final ActorContext<OrchestratorMessage> context;
-    private final Conducting conducting;
+    private final Decider decider;
     private final Consumer<List<TopologyCommand>> writer;
     private final Executor executor;
 
@@ -89,16 +87,12 @@ final class ConductorLoop {
     private long notBeforeNanos = System.nanoTime();
 
     /** @param writer writes commands to the topology, and then calls {@link #written} */
-    ConductorLoop(
-            Surroundings its,
-            ActorContext<OrchestratorMessage> context,
-            Topology topology,
-            Consumer<List<TopologyCommand>> writer) {
-        this.its = its;
-        this.context = context;
+    ConductorLoop(SharedState shared, Topology topology, Consumer<List<TopologyCommand>> writer) {
+        this.shared = shared;
+        context = shared.context;
         this.topology = topology;
         this.writer = writer;
-        conducting = its.conducting.get();
+        decider = shared.newDecider.get();
         executor = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
         schedule();
     }
@@ -110,10 +104,10 @@ final class ConductorLoop {
 
     void topologyChanged(Topology now) {
         topology = now;
-        news();
+        onNews();
     }
 
-    void news() {
+    void onNews() {
         isNews = true;
         schedule();
     }
@@ -125,17 +119,17 @@ final class ConductorLoop {
             notBeforeNanos = System.nanoTime() + PAUSE_NANOS;
         }
         write(List.of());
-        news();
+        onNews();
     }
 
     /**
-     * Writes commands, or keeps them for the next write. Commands that begin moves are not kept, because they hold only
-     * for their epoch.
+     * Writes commands, or keeps them for the next write. Commands that hold only for their epoch are not kept.
      */
     private void write(List<TopologyCommand> decided) {
         if (isWriting) {
             decided.stream()
-                    .filter(command -> !(command instanceof TopologyCommand.BeginMoves))
+                    .filter(command -> !(command instanceof TopologyCommand.BeginMoves
+                            || command instanceof TopologyCommand.ReportBalanced))
                     .forEach(this::keep);
             return;
         }
@@ -149,12 +143,15 @@ final class ConductorLoop {
     }
 
     private void keep(TopologyCommand command) {
-        waiting.remove(command.getClass());
-        waiting.put(command.getClass(), command);
+        var kind = command instanceof TopologyCommand.Ordered ordered
+                ? ordered.order().getClass()
+                : command.getClass();
+        waiting.remove(kind);
+        waiting.put(kind, command);
     }
 
     /** Called when the next step is due. */
-    void onTime() {
+    void onDue() {
         ask();
         long now = System.nanoTime();
         if (nanosToDecision(now) == 0) {
@@ -181,9 +178,9 @@ final class ConductorLoop {
         }
         var message = new OrchestratorMessage.ConductNow();
         if (next == Long.MAX_VALUE) {
-            its.timers.cancel(message);
+            shared.timers.cancel(message);
         } else {
-            its.timers.startSingleTimer(message, Duration.ofNanos(Math.max(next, TimeUnit.MILLISECONDS.toNanos(1))));
+            shared.timers.startSingleTimer(message, Duration.ofNanos(Math.max(next, TimeUnit.MILLISECONDS.toNanos(1))));
         }
     }
 
@@ -193,19 +190,13 @@ final class ConductorLoop {
         isNews = false;
         isDeciding = true;
         begunNanos = now;
-        var up = its.states.up();
-        var unreachable = its.states.members().stream()
-                .filter(member -> member.state() == NodeState.UNREACHABLE && !up.contains(member.node()))
-                .map(NodeStates.Seen::node)
-                .collect(Collectors.toSet());
+        var up = shared.states.up();
         reports.values().removeIf(report -> !up.contains(report.primary()));
         var shown = topology;
         var known = Map.copyOf(reports);
         long wallMillis = System.currentTimeMillis();
         context.pipeToSelf(
-                CompletableFuture.supplyAsync(
-                        () -> conducting.decide(shown, new Conductor.Nodes(up, unreachable), known, now, wallMillis),
-                        executor),
+                CompletableFuture.supplyAsync(() -> decider.decide(shown, up, known, now, wallMillis), executor),
                 OrchestratorMessage.Conducted::new);
     }
 
@@ -237,7 +228,7 @@ final class ConductorLoop {
     /** Sends due orders and questions to the nodes. A node with an open question gets no other. */
     private void ask() {
         long now = System.nanoTime();
-        orders.keySet().retainAll(its.states.up());
+        orders.keySet().retainAll(shared.states.up());
         questions().forEach((node, about) -> {
             if (asked.containsKey(node) || now - nextQuestionNanos(node, now) < 0) {
                 return;
@@ -248,7 +239,7 @@ final class ConductorLoop {
                 askForReports(node);
             } else {
                 context.pipeToSelf(
-                        its.agents.perform(node, List.copyOf(steps.values()), LIMIT),
+                        shared.agents.perform(node, List.copyOf(steps.values()), LIMIT),
                         (declined, failure) ->
                                 new OrchestratorMessage.Performed(node, failure == null ? declined : List.of()));
             }
@@ -270,7 +261,7 @@ final class ConductorLoop {
         if (last == null || last.watch().isEmpty()) {
             return questions;
         }
-        var up = its.states.up();
+        var up = shared.states.up();
         for (PartitionId id : last.watch()) {
             PartitionInfo partition = topology.partition(id).orElse(null);
             if (partition == null) {
@@ -300,7 +291,7 @@ final class ConductorLoop {
     private void askForReports(NodeId node) {
         askAgainNanos.put(node, System.nanoTime() + ASK_NANOS);
         context.pipeToSelf(
-                its.agents.reports(node, asked.get(node), LIMIT),
+                shared.agents.reports(node, asked.get(node), LIMIT),
                 (found, failure) -> new OrchestratorMessage.Reported(node, failure == null ? found : List.of()));
     }
 
@@ -320,8 +311,8 @@ final class ConductorLoop {
             }
             unreported.remove(report.partition());
         }
-        askAgainNanos.keySet().retainAll(its.states.up());
-        orderAgainNanos.keySet().retainAll(its.states.up());
-        news();
+        askAgainNanos.keySet().retainAll(shared.states.up());
+        orderAgainNanos.keySet().retainAll(shared.states.up());
+        onNews();
     }
 }

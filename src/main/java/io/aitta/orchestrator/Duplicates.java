@@ -15,10 +15,10 @@ import java.util.Optional;
  */
 final class Duplicates {
     enum Verdict {
-        ALONE,
+        UNIQUE,
         /** Undecided: ask again later, because the other process may be dead. */
         WAIT,
-        TWICE
+        DUPLICATE
     }
 
     private final NodeStates states;
@@ -33,23 +33,23 @@ final class Duplicates {
         this.graceNanos = graceNanos;
     }
 
-    /** @param elder from {@link #elder} */
-    Verdict judge(Hello hello, Optional<Seen> elder, long nowNanos) {
+    /** @param olderProcess from {@link #olderProcess} */
+    Verdict judge(Hello hello, Optional<Seen> olderProcess, long nowNanos) {
         NodeId node = hello.node().id();
-        if (elder.isEmpty()) {
+        if (olderProcess.isEmpty()) {
             doubts.computeIfPresent(node, (id, doubt) -> doubt.member().equals(hello.member()) ? null : doubt);
-            return Verdict.ALONE;
+            return Verdict.UNIQUE;
         }
         Doubt doubt = doubts.compute(
                 node,
                 (id, before) -> before != null && before.member().equals(hello.member())
                         ? before
                         : new Doubt(hello.member(), nowNanos));
-        return nowNanos - doubt.sinceNanos() >= graceNanos ? Verdict.TWICE : Verdict.WAIT;
+        return nowNanos - doubt.sinceNanos() >= graceNanos ? Verdict.DUPLICATE : Verdict.WAIT;
     }
 
     /** An older member with the same node id that can be reached. */
-    Optional<Seen> elder(Hello hello) {
+    Optional<Seen> olderProcess(Hello hello) {
         int own = states.members().stream()
                 .filter(member -> isOf(member, hello) && member.address().equals(hello.member()))
                 .mapToInt(Seen::rank)

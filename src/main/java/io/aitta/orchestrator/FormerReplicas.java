@@ -2,10 +2,11 @@ package io.aitta.orchestrator;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.orchestrator.ChangeQueue.Waiting;
-import io.aitta.orchestrator.Orchestrator.Surroundings;
+import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.FormerReplicaGone;
 import java.time.Duration;
 import java.util.HashSet;
@@ -15,7 +16,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
  * Delays an order that brings a replica to a node until the node has removed the data of the replica it held before. People
@@ -26,14 +26,12 @@ final class FormerReplicas {
     private static final Duration ANSWER = Duration.ofSeconds(1);
     private static final Executor PAUSE = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
 
-    private final Surroundings its;
-    private final ActorContext<OrchestratorMessage> context;
+    private final SharedState shared;
     /** Request ids of orders that no longer have to wait. An id is removed when its order is processed again. */
     private final Set<String> gone = new HashSet<>();
 
-    FormerReplicas(Surroundings its, ActorContext<OrchestratorMessage> context) {
-        this.its = its;
-        this.context = context;
+    FormerReplicas(SharedState shared) {
+        this.shared = shared;
     }
 
     /**
@@ -49,7 +47,7 @@ final class FormerReplicas {
                 && move.to().isPresent()
                 && !partition.get().isHeldBy(move.to().get());
         if (isNew) {
-            context.pipeToSelf(
+            shared.context.pipeToSelf(
                     awaitGone(move.to().get(), partition.get().id(), waiting),
                     (isGone, failure) -> new FormerReplicaGone(waiting, failure == null && isGone));
         }
@@ -58,10 +56,10 @@ final class FormerReplicas {
 
     /** Waits until the node has removed its former replica. The result is false if the deadline of the order passes before. */
     private CompletionStage<Boolean> awaitGone(NodeId node, PartitionId partition, Waiting waiting) {
-        return its.agents.describe(node, Set.of(partition), ANSWER).thenCompose(told -> {
+        return shared.agents.describe(node, Set.of(partition), ANSWER).thenCompose(told -> {
             // A node that is up and does not answer may still have the data.
             boolean isGone = told.map(answer -> answer.replicas().isEmpty())
-                    .orElseGet(() -> !its.states.up().contains(node));
+                    .orElseGet(() -> !shared.states.up().contains(node));
             if (isGone || waiting.isLate(System.nanoTime())) {
                 return CompletableFuture.completedFuture(isGone);
             }
@@ -73,7 +71,7 @@ final class FormerReplicas {
     void onGone(FormerReplicaGone told) {
         if (told.isGone()) {
             gone.add(told.waiting().requestId());
-            its.queue.goOn(told.waiting());
+            shared.queue.putBack(told.waiting());
         } else {
             ChangeQueue.refuseLate(
                     told.waiting().change(), "the node is still removing the data of the replica that it held before");

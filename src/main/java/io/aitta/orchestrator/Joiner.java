@@ -1,13 +1,14 @@
 package io.aitta.orchestrator;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.cluster.Forming;
+import io.aitta.core.topology.cluster.Forming.Announcement;
 import io.aitta.core.topology.cluster.Forming.Step;
-import io.aitta.core.topology.cluster.Forming.Word;
 import io.aitta.core.topology.cluster.KnownCluster;
 import io.aitta.partition.peer.NodeDirectory;
 import java.time.Duration;
@@ -45,9 +46,9 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
     private static final Duration TICK = Duration.ofMillis(100);
     private static final long ASK_AGAIN_NANOS = Duration.ofMillis(500).toNanos();
     private static final long ASK_AS_MEMBER_NANOS = Duration.ofSeconds(2).toNanos();
-    private static final long WORTH_TELLING_NANOS = Duration.ofSeconds(3).toNanos();
+    private static final long LOG_AFTER_NANOS = Duration.ofSeconds(3).toNanos();
     private static final long JOIN_LIMIT_NANOS = Duration.ofSeconds(5).toNanos();
-    /** The time during which lost members must have kept other nodes from joining before they are given up. */
+    /** Lost members are removed from the cluster when they have kept other nodes from joining for this time. */
     private static final long GIVE_UP_NANOS = Duration.ofSeconds(3).toNanos();
 
     private static final Set<MemberStatus> PRESENT =
@@ -56,19 +57,20 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
     public sealed interface Message {}
 
     /** A message between the joiners of two nodes. The answer to a question is a greeting without a question. */
-    record Greeting(Word word, boolean question) implements Message, CborMessage {}
+    record Greeting(@JsonProperty("word") Announcement announcement, boolean question)
+            implements Message, CborMessage {}
 
     private enum Tick implements Message {
         INSTANCE
     }
 
-    /** Hears how the join proceeds. Called on the joiner's thread. */
+    /** Receives the progress of joining. Called on the joiner's thread. */
     public interface Listener {
-        /** Why the node is in no cluster yet. */
+        /** The node is in no cluster yet, and {@code why} is the reason. */
         void waits(String why);
 
         /** Most of the cluster's nodes have formed it elsewhere. This node must leave and start again. */
-        void mustStartAnew();
+        void mustRestart();
 
         /** The node must not join the nodes in its settings. */
         void refused(String message);
@@ -166,13 +168,13 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
     }
 
     private Behavior<Message> onGreeting(Greeting greeting) {
-        Word word = greeting.word();
-        forming.hear(word, now());
+        Announcement announcement = greeting.announcement();
+        forming.receive(announcement, now());
         if (greeting.question()) {
-            tell(word.address(), false);
+            tell(announcement.address(), false);
         }
         if (!isOver && isMember()) {
-            goOverTo(word);
+            joinIfBetter(announcement);
             return this;
         }
         return onTick();
@@ -184,10 +186,10 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
         }
         if (isMember()) {
             hasJoined = true;
-            if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMost()) {
+            if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMajority()) {
                 askAll();
             }
-            letIn();
+            removeLostMembers();
             return this;
         }
         if (hasJoined) {
@@ -196,7 +198,7 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
             return this;
         }
         if (lastJoined == 0 || now() - lastJoined > JOIN_LIMIT_NANOS) {
-            take(forming.decide(now()));
+            carryOut(forming.decide(now()));
         }
         // Ask while joining too: it may fail, and by then the earlier answers are too old.
         if (!forming.vote().equals(lastVote) || now() - lastAsked > ASK_AGAIN_NANOS) {
@@ -205,10 +207,10 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
         return this;
     }
 
-    private void take(Step step) {
+    private void carryOut(Step step) {
         if (step instanceof Step.Wait wait) {
             listener.waits(wait.why());
-            if (now() > WORTH_TELLING_NANOS && !wait.why().equals(lastReason)) {
+            if (now() > LOG_AFTER_NANOS && !wait.why().equals(lastReason)) {
                 lastReason = wait.why();
                 log().info("This node is in no cluster yet: {}", lastReason);
             }
@@ -235,7 +237,7 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
     }
 
     /** Whether this cluster has most of the known nodes. Then there is no larger part to look for. */
-    private boolean hasMost() {
+    private boolean hasMajority() {
         var topology = view.current();
         if (topology.epoch().equals(Epoch.ZERO)) {
             return false;
@@ -246,8 +248,8 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
         return 2 * missing.size() < all;
     }
 
-    /** Gives lost members up if waiting nodes can then join and make this part of the cluster the larger one. */
-    private void letIn() {
+    /** Removes lost members if waiting nodes can then join and make this part of the cluster the larger one. */
+    private void removeLostMembers() {
         var state = cluster.state();
         var lost = state.getUnreachable();
         if (lost.isEmpty()) {
@@ -262,7 +264,7 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
                 NodeDirectory.nodeOf(member).ifPresent(kind::add);
             }
         }
-        if (!forming.areMostWithThoseWhoCome(clusterId(), present, joining, idsOf(view.current()), now())) {
+        if (!forming.areMajorityOnlyWithJoining(clusterId(), present, joining, idsOf(view.current()), now())) {
             blockedSince = 0;
         } else if (blockedSince == 0) {
             blockedSince = now();
@@ -295,17 +297,17 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
         return known.isEmpty() ? remembered : known;
     }
 
-    private void goOverTo(Word other) {
+    private void joinIfBetter(Announcement other) {
         var members = members();
         boolean isElsewhere =
                 other.members() > 0 && !members.containsKey(other.address()) && !members.containsKey(other.oldest());
-        if (isElsewhere && !hasMost() && Forming.isBetter(other, clusterId(), members.size(), oldestOf(members))) {
+        if (isElsewhere && !hasMajority() && Forming.isBetter(other, clusterId(), members.size(), oldestOf(members))) {
             isOver = true;
             log().warn(
                             "{} other nodes, {} among them, formed the cluster too; this node restarts and joins them",
                             other.members(),
                             other.address());
-            listener.mustStartAnew();
+            listener.mustRestart();
         }
     }
 
@@ -321,20 +323,20 @@ public final class Joiner extends AbstractBehavior<Joiner.Message> {
     }
 
     private void tell(String address, boolean question) {
-        Word word;
+        Announcement announcement;
         if (isMember()) {
             var members = members();
-            word = forming.wordTo(address, now(), clusterId(), members.size(), oldestOf(members));
+            announcement = forming.announcementFor(address, now(), clusterId(), members.size(), oldestOf(members));
         } else if (hasJoined) {
             // This node is leaving. Others cannot join it, and it founds no cluster.
             return;
         } else {
-            word = forming.wordTo(address, now());
+            announcement = forming.announcementFor(address, now());
         }
         getContext()
                 .getSystem()
                 .classicSystem()
                 .actorSelection(addressOf(address) + "/user/" + NAME)
-                .tell(new Greeting(word, question), ActorRef.noSender());
+                .tell(new Greeting(announcement, question), ActorRef.noSender());
     }
 }

@@ -3,6 +3,7 @@ package io.aitta.orchestrator;
 import io.aitta.core.NodeId;
 import io.aitta.core.topology.EpochChange;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
@@ -13,15 +14,13 @@ import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.orchestrator.MetaStore.Loaded;
 import io.aitta.orchestrator.MetaStore.Written;
 import io.aitta.orchestrator.Orchestrator.Phase;
-import io.aitta.orchestrator.Orchestrator.Surroundings;
+import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
 
 /**
@@ -37,10 +36,13 @@ final class Loading extends Phase {
     private Topology founding;
     private String obstacle = "the topology is being read";
 
-    Loading(Surroundings surroundings, ActorContext<OrchestratorMessage> context, KnownCluster cluster) {
-        super(surroundings, context);
+    Loading(SharedState shared, KnownCluster cluster) {
+        super(shared);
         this.cluster = cluster;
-        new ArrayList<>(its.hellos.values()).forEach(this::onHello);
+        // Each node is checked before it counts, because some may belong to another cluster.
+        var unchecked = List.copyOf(shared.hellos.values());
+        shared.hellos.clear();
+        unchecked.forEach(this::onHello);
         load();
     }
 
@@ -69,22 +71,22 @@ final class Loading extends Phase {
 
     @Override
     Behavior<OrchestratorMessage> onHello(Hello hello) {
-        // Use the newest known members of _meta: by older ones, the right node could look like a stranger.
+        // Use the newest known list of the members of _meta. An older list could make this reject a current member.
         boolean knowsBetter =
                 hello.known().filter(known -> known.isNewerThan(cluster)).isPresent();
         KnownCluster newest = knowsBetter ? hello.known().get() : cluster;
-        if (Surroundings.rejectStranger(hello, newest)) {
-            its.hellos.remove(hello.node().id());
+        if (SharedState.rejectForeign(hello, newest)) {
+            shared.hellos.remove(hello.node().id());
             return this;
         }
-        its.hellos.put(hello.node().id(), hello);
+        shared.hellos.put(hello.node().id(), hello);
         if (knowsBetter) {
             cluster = newest;
             log().info(
                             "Node {} has a newer list of the nodes that hold _meta: {}",
                             hello.node().id(),
                             cluster);
-            its.hellos.values().forEach(this::welcomeEarly);
+            shared.hellos.values().forEach(this::welcomeEarly);
         } else {
             welcomeEarly(hello);
         }
@@ -105,75 +107,75 @@ final class Loading extends Phase {
     }
 
     private void load() {
-        pipeToSelf(its.meta.load(), OrchestratorMessage.LoadFinished::new);
+        shared.pipeToSelf(shared.meta.load(), OrchestratorMessage.LoadFinished::new);
     }
 
     private Behavior<OrchestratorMessage> onLoaded(Loaded loaded) {
         if (loaded instanceof Loaded.Found found) {
             if (found.topology().clusterId().equals(cluster.clusterId())) {
-                pipeToSelf(
-                        its.meta.recent(found.topology().epoch()),
+                shared.pipeToSelf(
+                        shared.meta.recent(found.topology().epoch()),
                         recent -> new OrchestratorMessage.RecentFinished(found.topology(), recent));
                 return this;
             }
-            return notYet("_meta holds the topology of cluster "
+            return retryLater("_meta holds the topology of cluster "
                     + found.topology().clusterId() + ", but the nodes remember " + cluster.clusterId());
         }
         if (loaded instanceof Loaded.Failed failed) {
-            return notYet("_meta cannot be read (" + failed.message() + ")");
+            return retryLater("_meta cannot be read (" + failed.message() + ")");
         }
         return found();
     }
 
     private Behavior<OrchestratorMessage> onRecent(Topology topology, Optional<RecentRequests> recent) {
         return recent.isPresent()
-                ? new Active(its, getContext(), topology, recent.get())
-                : notYet("the last epochs cannot be read from _meta");
+                ? new Active(shared, topology, recent.get())
+                : retryLater("the last epochs cannot be read from _meta");
     }
 
     private Behavior<OrchestratorMessage> found() {
         List<NodeId> missing = cluster.meta().stream()
                 .map(MetaMember::node)
-                .filter(member -> !its.hellos.containsKey(member))
+                .filter(member -> !shared.hellos.containsKey(member))
                 .toList();
-        if (!missing.isEmpty() || its.hellos.size() < its.settings.expectNodes()) {
-            return notYet("the creation of the cluster was not finished; waiting for "
+        if (!missing.isEmpty() || shared.hellos.size() < shared.settings.expectNodes()) {
+            return retryLater("the creation of the cluster was not finished; waiting for "
                     + (missing.isEmpty()
-                            ? its.settings.expectNodes() + " nodes"
+                            ? shared.settings.expectNodes() + " nodes"
                             : missing.stream().map(NodeId::value).collect(Collectors.joining(", "))));
         }
-        List<NodeInfo> nodes = its.hellos.values().stream().map(Hello::node).toList();
-        var firstTable = new TopologyCommand.CreateTable(
-                FIRST_TABLE,
-                OptionalInt.empty(),
-                OptionalInt.empty(),
-                TableOptions.DEFAULT,
-                its.settings.tableDefaults(),
-                nodes.stream().map(NodeInfo::id).collect(Collectors.toSet()));
+        List<NodeInfo> nodes = shared.hellos.values().stream().map(Hello::node).toList();
+        var firstTable =
+                new Order.CreateTable(FIRST_TABLE, OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
         var command = new TopologyCommand.FoundCluster(
-                cluster.clusterId(), nodes, cluster.metaMembers(), its.settings.metaReplicas(), firstTable);
+                cluster.clusterId(),
+                nodes,
+                cluster.metaMembers(),
+                shared.settings.metaReplicas(),
+                firstTable,
+                shared.settings.tableDefaults());
         var decision = (Decision.Accepted) TopologyState.decide(Topology.EMPTY, command);
         founding = TopologyState.evolve(Topology.EMPTY, decision.events());
         var change = new EpochChange(
                 founding.epoch(), System.currentTimeMillis(), RecentRequests.changeId(), decision.events());
-        pipeToSelf(its.meta.append(change, founding), OrchestratorMessage.WriteFinished::new);
+        shared.pipeToSelf(shared.meta.append(change, founding), OrchestratorMessage.WriteFinished::new);
         return this;
     }
 
     private Behavior<OrchestratorMessage> onWritten(Written written) {
         if (written instanceof Written.Done) {
-            return new Active(its, getContext(), founding, new RecentRequests());
+            return new Active(shared, founding, new RecentRequests());
         }
         // This write or another orchestrator's may have succeeded. Reading shows it.
-        return notYet("the first epoch could not be written (" + written + ")");
+        return retryLater("the first epoch could not be written (" + written + ")");
     }
 
-    private Behavior<OrchestratorMessage> notYet(String what) {
+    private Behavior<OrchestratorMessage> retryLater(String what) {
         if (!what.equals(obstacle)) {
             obstacle = what;
             log().info("The orchestrator cannot begin yet: {}", what);
         }
-        its.retryLater();
+        shared.retryLater();
         return this;
     }
 }

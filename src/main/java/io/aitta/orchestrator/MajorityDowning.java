@@ -34,12 +34,11 @@ import scala.jdk.javaapi.CollectionConverters;
 /**
  * Removes nodes from the cluster that cannot be reached for a while. The remaining nodes must be more than half of all, or
  * half of all with the majority of {@code _meta} ({@link #isHalfWithMeta}). They must reach each other ({@link
- * BrokenLinks#without}). If only the link between two nodes is cut, one of the two is
- * removed.
+ * BrokenLinks#without}). If only the link between two nodes is cut, one of the two is removed.
  *
  * <p>A minority removes nobody and keeps running. It may answer EVENTUAL reads; the replica groups prevent everything
- * else. So, unlike with Pekko's own strategies, no node ends itself because it is alone. {@link Joiner} gives up lost
- * nodes for a minority if restarted nodes make it the majority.
+ * else. So, unlike with Pekko's own strategies, no node ends itself because it is alone. In a minority, {@link Joiner}
+ * removes lost nodes if restarted nodes can then join and make it the majority.
  *
  * <p>A node that was removed because it was paused or cut off learns this when it can be reached again. It then leaves
  * the cluster, and {@code Main} starts it again as a new member.
@@ -51,11 +50,11 @@ public final class MajorityDowning extends DowningProvider {
     private static final Duration STABLE_AFTER = Duration.ofSeconds(3);
 
     /** Gives this class the newest topology. An actor system has it from its creation. */
-    public static final class TopologySource extends Setup {
+    public static final class TopologySetup extends Setup {
         private final Supplier<Topology> topology;
 
         /** @param topology thread-safe; {@link Topology#EMPTY} if none is known yet */
-        public TopologySource(Supplier<Topology> topology) {
+        public TopologySetup(Supplier<Topology> topology) {
             this.topology = topology;
         }
     }
@@ -190,7 +189,7 @@ public final class MajorityDowning extends DowningProvider {
                     .getSystem()
                     .settings()
                     .setup()
-                    .get(TopologySource.class)
+                    .get(TopologySetup.class)
                     .map(source -> source.topology.get())
                     .orElse(Topology.EMPTY);
         }

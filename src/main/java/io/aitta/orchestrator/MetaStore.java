@@ -75,22 +75,22 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
          * The change was written as an epoch.
          *
          * @param now the topology of that epoch, or a later one if another orchestrator has changed it since
-         * @param since the last requests that became epochs from then on
+         * @param since the requests that were written as this epoch and later ones; of many, only the last
          */
-        record Landed(EpochChange change, Topology now, RecentRequests since) implements Resolved {}
+        record Committed(EpochChange change, Topology now, RecentRequests since) implements Resolved {}
 
         /**
          * The change has not happened and never will: another change was written as this epoch.
          *
-         * @param since as in {@link Landed}
+         * @param since as in {@link Committed}
          */
-        record Lost(Topology now, RecentRequests since) implements Resolved {}
+        record Superseded(Topology now, RecentRequests since) implements Resolved {}
 
         /** The change has not happened and never will: it was given up before it was written to {@code _meta}. */
         record Dropped() implements Resolved {}
 
         /** The change has not happened yet, but still may. */
-        record Open() implements Resolved {}
+        record Undecided() implements Resolved {}
     }
 
     /** The present topology. */
@@ -139,24 +139,24 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         return load().thenCompose(loaded -> {
                     if (!(loaded instanceof Loaded.Found found)
                             || change.epoch().isNewerThan(found.topology().epoch())) {
-                        return CompletableFuture.<Resolved>completedFuture(new Resolved.Open());
+                        return CompletableFuture.<Resolved>completedFuture(new Resolved.Undecided());
                     }
                     Topology now = found.topology();
                     return read(epochKey(change.epoch()))
                             .thenCombine(requestsOf(change.epoch(), now.epoch()), (record, since) -> {
-                                String landed =
+                                String committed =
                                         EpochCodec.decode(record.orElseThrow()).changeId();
-                                return landed.equals(change.changeId())
-                                        ? new Resolved.Landed(change, now, since)
-                                        : new Resolved.Lost(now, since);
+                                return committed.equals(change.changeId())
+                                        ? new Resolved.Committed(change, now, since)
+                                        : new Resolved.Superseded(now, since);
                             });
                 })
-                .exceptionally(failure -> new Resolved.Open());
+                .exceptionally(failure -> new Resolved.Undecided());
     }
 
     /**
-     * The changes after {@code after} up to {@code to}, in their order. Unlike the others this stage fails, if they cannot be
-     * read.
+     * The changes after {@code after} up to {@code to}, in their order. Unlike the other stages, this one fails if
+     * they cannot be read.
      */
     CompletionStage<List<EpochChange>> history(Epoch after, Epoch to) {
         long last = Math.min(to.value(), after.value() + READ_AT_ONCE);
@@ -182,7 +182,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
                 });
     }
 
-    /** The requests that became the last epochs up to {@code head}. Empty if {@code _meta} did not answer. */
+    /** The requests that were written as the last epochs, up to {@code head}. Empty if {@code _meta} did not answer. */
     CompletionStage<Optional<RecentRequests>> recent(Epoch head) {
         return requestsOf(new Epoch(1), head)
                 .thenApply(Optional::of)
@@ -194,7 +194,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         long first = Math.max(from.value(), to.value() - RecentRequests.KEPT + 1);
         return history(new Epoch(first - 1), to).thenApply(changes -> {
             var recent = new RecentRequests();
-            changes.forEach(recent::landed);
+            changes.forEach(recent::markDone);
             return recent;
         });
     }

@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.MovesRecord;
 import io.aitta.proto.record.v1.PartitionIdRecord;
 import io.aitta.proto.v1.MoveCause;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /** Converts moves to records and back, for the topology and for its events. */
 final class MoveCodec {
@@ -49,7 +50,7 @@ final class MoveCodec {
     }
 
     static MoveRecord encode(Move move) {
-        return MoveRecord.newBuilder()
+        var record = MoveRecord.newBuilder()
                 .setId(move.id())
                 .setPartition(encode(move.partition()))
                 .setTo(move.to().map(NodeId::value).orElse(""))
@@ -57,8 +58,9 @@ final class MoveCodec {
                 .setLearner(move.role() == ReplicaInfo.Role.LEARNER)
                 .setCause(MoveCause.valueOf(move.cause().name()).getNumber())
                 .setCancelling(move.cancelling())
-                .setBegunMillis(move.begunMillis())
-                .build();
+                .setBegunMillis(move.begunMillis());
+        move.replicasBefore().ifPresent(record::setReplicasBefore);
+        return record.build();
     }
 
     static Move decode(MoveRecord record) {
@@ -70,7 +72,8 @@ final class MoveCodec {
                 record.getLearner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER,
                 cause(record.getCause()),
                 record.getCancelling(),
-                record.getBegunMillis());
+                record.getBegunMillis(),
+                record.hasReplicasBefore() ? OptionalInt.of(record.getReplicasBefore()) : OptionalInt.empty());
     }
 
     static MoveEndRecord encode(MoveEnd end) {

@@ -8,13 +8,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Which nodes can be reached, as this node sees it now. Not part of the topology: every node judges by its own view of
- * the Pekko cluster. Thread-safe, never blocks.
+ * Shows which nodes can be reached. This is not part of the topology: every node judges by its own view of the Pekko
+ * cluster. Thread-safe, never blocks.
  */
 public interface NodeStates {
     enum NodeState {
         UP,
-        /** A member that does not answer, and has not been given up yet. */
+        /** A member that does not answer, and has not been removed from the cluster yet. */
         UNREACHABLE,
         /** The node is not a member of the cluster, or has left it or was removed. */
         DOWN
@@ -27,14 +27,19 @@ public interface NodeStates {
      * @param rank the position among all members by age: the oldest member has rank 0
      * @param joined whether the member has completed joining
      */
-    record Seen(NodeId node, String address, NodeState state, int rank, boolean joined) {}
+    record Seen(NodeId node, String address, NodeState state, int rank, boolean joined) {
+        /** HOST:PORT of its cluster port. */
+        public String endpoint() {
+            return address.substring(address.indexOf('@') + 1);
+        }
+    }
 
     /** All members with a node id. For a while, several may have the same id. */
     Collection<Seen> members();
 
     /**
-     * Runs {@code listener} after each change, one call at a time, on a thread of the cluster's; it must not block.
-     * Closing ends it.
+     * Runs {@code listener} after each change, one call at a time, on a thread of the Pekko cluster. It must not block.
+     * Closing the result ends the calls.
      */
     AutoCloseable subscribe(Runnable listener);
 

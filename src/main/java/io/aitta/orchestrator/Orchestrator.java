@@ -8,6 +8,7 @@ import io.aitta.core.topology.cluster.KnownCluster;
 import io.aitta.core.topology.conductor.Conductor;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
+import io.aitta.partition.EssentialActors;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.agent.NodeAgents;
 import java.time.Duration;
@@ -60,79 +61,68 @@ public final class Orchestrator {
      * @param states from {@link ClusterNodeStates#start}
      * @param agents reach the replicas of all nodes
      * @param access reaches {@code _meta}; used only after the node has joined the cluster, or if it remembers its cluster
-     */
-    public record Node(
-            NodeInfo info,
-            ClusterFile memory,
-            TopologyView view,
-            NodeStates states,
-            PartitionAccess access,
-            NodeAgents agents) {}
-
-    /**
-     * Registers this node in the cluster, and makes it a candidate to run the orchestrator.
-     *
      * @param onWelcome called with the cluster when this node belongs to it and has stored this on its disk, and again when the
      *     members of {@code _meta} have changed. Called on an actor's thread, so it must not block
      * @param onRejected called at most once, with a stable reason code and a message for people; the node must then stop
      */
-    public static OrchestratorClient start(
-            ActorSystem<?> system,
-            OrchestratorSettings settings,
-            Node node,
+    public record Node(
+            NodeInfo info,
+            ClusterFile clusterFile,
+            TopologyView view,
+            NodeStates states,
+            PartitionAccess access,
+            NodeAgents agents,
             Consumer<KnownCluster> onWelcome,
-            BiConsumer<String, String> onRejected) {
-        var means = new Means(
-                node.access(), node.states(), node.agents(), () -> new Conductor(settings.conductor())::decide);
-        Behavior<OrchestratorMessage> supervised = Behaviors.supervise(
-                        create(settings, means, context -> context.spawn(TopologySpreader.create(), "spreader")::tell))
+            BiConsumer<String, String> onRejected) {}
+
+    /** Registers this node in the cluster, and makes it a candidate to run the orchestrator. */
+    public static OrchestratorClient start(ActorSystem<?> system, OrchestratorSettings settings, Node node) {
+        Behavior<OrchestratorMessage> supervised = Behaviors.supervise(create(
+                        settings,
+                        node,
+                        () -> new Conductor(settings.conductor())::decide,
+                        context -> context.spawn(TopologySpreader.create(), "spreader")::tell))
                 .onFailure(SupervisorStrategy.restartWithBackoff(
                         settings.retryAfter(), settings.retryAfter().multipliedBy(50), 0.2));
         var orchestrator = ClusterSingleton.get(system)
                 .init(SingletonActor.of(supervised, SINGLETON).withStopMessage(new OrchestratorMessage.Stop()));
         String member = Cluster.get(system).selfMember().address().toString();
-        system.systemActorOf(
-                Registrar.create(node, member, orchestrator, settings.helloInterval(), onWelcome, onRejected),
+        EssentialActors.start(
+                system,
+                Registrar.create(node, member, orchestrator, settings.helloInterval()),
                 "aitta-registrar",
                 Props.empty());
-        var reporter = system.systemActorOf(
-                PrimaryReporter.create(node.view(), orchestrator), "aitta-primary-reporter", Props.empty());
+        var reporter = EssentialActors.start(
+                system, PrimaryReporter.create(node.view(), orchestrator), "aitta-primary-reporter", Props.empty());
         var meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
         return new OrchestratorClient(system, orchestrator, reporter, node.view(), meta);
     }
 
     /**
-     * The services that the orchestrator uses.
-     *
-     * @param access reaches {@code _meta}
-     * @param conducting creates a new conductor
+     * @param newDecider creates a new conductor
+     * @param outlet publishes new topologies
      */
-    record Means(
-            PartitionAccess access,
-            NodeStates states,
-            NodeAgents agents,
-            Supplier<ConductorLoop.Conducting> conducting) {}
-
-    /** @param outlet publishes new topologies */
     static Behavior<OrchestratorMessage> create(
             OrchestratorSettings settings,
-            Means means,
+            Node node,
+            Supplier<ConductorLoop.Decider> newDecider,
             Function<ActorContext<OrchestratorMessage>, Consumer<TopologySpreader.Changed>> outlet) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             context.setLoggerName(Orchestrator.class);
             timers.startTimerWithFixedDelay(new OrchestratorMessage.Tick(), TICK);
-            return new Discovering(new Surroundings(settings, timers, means, outlet.apply(context)), context);
+            return new Discovering(new SharedState(context, timers, settings, node, newDecider, outlet.apply(context)));
         }));
     }
 
     /** The state and the services that all phases share. */
-    static final class Surroundings {
-        final OrchestratorSettings settings;
+    static final class SharedState {
+        final ActorContext<OrchestratorMessage> context;
         final TimerScheduler<OrchestratorMessage> timers;
+        final OrchestratorSettings settings;
         final MetaStore meta;
         final NodeStates states;
         final NodeAgents agents;
-        final Supplier<ConductorLoop.Conducting> conducting;
+        final Supplier<ConductorLoop.Decider> newDecider;
         final Consumer<TopologySpreader.Changed> outlet;
         final ChangeQueue queue;
         final Duplicates duplicates;
@@ -140,20 +130,28 @@ public final class Orchestrator {
         // Limited by the number of nodes.
         final Map<NodeId, Hello> hellos = new LinkedHashMap<>();
 
-        Surroundings(
-                OrchestratorSettings settings,
+        SharedState(
+                ActorContext<OrchestratorMessage> context,
                 TimerScheduler<OrchestratorMessage> timers,
-                Means means,
+                OrchestratorSettings settings,
+                Node node,
+                Supplier<ConductorLoop.Decider> newDecider,
                 Consumer<TopologySpreader.Changed> outlet) {
-            this.settings = settings;
+            this.context = context;
             this.timers = timers;
+            this.settings = settings;
+            this.newDecider = newDecider;
             this.outlet = outlet;
-            meta = new MetaStore(means.access(), settings.writeTimeout().toNanos());
-            states = means.states();
-            agents = means.agents();
-            conducting = means.conducting();
+            meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
+            states = node.states();
+            agents = node.agents();
             queue = new ChangeQueue(settings.maxQueued());
             duplicates = new Duplicates(states, settings.duplicateGrace().toNanos());
+        }
+
+        /** @param stage a stage that never fails */
+        <T> void pipeToSelf(CompletionStage<T> stage, Function<T, OrchestratorMessage> message) {
+            context.pipeToSelf(stage, (result, failure) -> message.apply(result));
         }
 
         void retryLater() {
@@ -170,7 +168,7 @@ public final class Orchestrator {
          *
          * @return whether the node was rejected
          */
-        static boolean rejectStranger(Hello hello, KnownCluster cluster) {
+        static boolean rejectForeign(Hello hello, KnownCluster cluster) {
             NodeInfo node = hello.node();
             String other = hello.known().map(KnownCluster::clusterId).orElse(cluster.clusterId());
             if (!other.equals(cluster.clusterId())) {
@@ -189,11 +187,11 @@ public final class Orchestrator {
 
     /** The common behavior of all phases. */
     abstract static class Phase extends AbstractBehavior<OrchestratorMessage> {
-        final Surroundings its;
+        final SharedState shared;
 
-        Phase(Surroundings surroundings, ActorContext<OrchestratorMessage> context) {
-            super(context);
-            its = surroundings;
+        Phase(SharedState shared) {
+            super(shared.context);
+            this.shared = shared;
         }
 
         /** Handles the hello of a node whose id no other process uses. */
@@ -203,11 +201,6 @@ public final class Orchestrator {
 
         Logger log() {
             return getContext().getLog();
-        }
-
-        /** @param stage a stage that never fails */
-        <T> void pipeToSelf(CompletionStage<T> stage, Function<T, OrchestratorMessage> message) {
-            getContext().pipeToSelf(stage, (result, failure) -> message.apply(result));
         }
 
         /** The reason why waiting changes cannot be made yet. */
@@ -220,11 +213,11 @@ public final class Orchestrator {
             return handlers(newReceiveBuilder())
                     .onMessage(Hello.class, this::onAnyHello)
                     .onMessage(OrchestratorMessage.Change.class, change -> {
-                        its.queue.offer(change, System.nanoTime());
+                        shared.queue.offer(change, System.nanoTime());
                         return this;
                     })
                     .onMessage(OrchestratorMessage.Tick.class, tick -> {
-                        its.queue.refuseLate(System.nanoTime(), whyWaiting());
+                        shared.queue.refuseLate(System.nanoTime(), whyWaiting());
                         return onTick();
                     })
                     .onMessage(OrchestratorMessage.Stop.class, stop -> Behaviors.stopped())
@@ -235,19 +228,18 @@ public final class Orchestrator {
         }
 
         private Behavior<OrchestratorMessage> onAnyHello(Hello hello) {
-            // The members may change meanwhile, so the elder is looked up only once.
-            var elder = its.duplicates.elder(hello);
-            var verdict = its.duplicates.judge(hello, elder, System.nanoTime());
-            if (verdict == Duplicates.Verdict.ALONE) {
+            // The members may change meanwhile, so the older process is looked up only once.
+            var olderProcess = shared.duplicates.olderProcess(hello);
+            var verdict = shared.duplicates.judge(hello, olderProcess, System.nanoTime());
+            if (verdict == Duplicates.Verdict.UNIQUE) {
                 return onHello(hello);
             }
-            if (verdict == Duplicates.Verdict.TWICE) {
-                String address = elder.orElseThrow().address();
-                Surroundings.reject(
+            if (verdict == Duplicates.Verdict.DUPLICATE) {
+                SharedState.reject(
                         hello,
                         Reason.NODE_ID_IN_USE,
                         "node " + hello.node().id() + " is already running at "
-                                + address.substring(address.indexOf('@') + 1)
+                                + olderProcess.orElseThrow().endpoint()
                                 + "; stop it first, or start this one with another data directory and --node-id");
             }
             return this;

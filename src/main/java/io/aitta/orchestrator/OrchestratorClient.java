@@ -5,6 +5,7 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Term;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.EpochChange;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.Topology;
 import io.aitta.orchestrator.OrchestratorMessage.Asking;
@@ -35,7 +36,7 @@ public final class OrchestratorClient {
     public sealed interface PastAnswer<T> {
         record Found<T>(T past) implements PastAnswer<T> {}
 
-        /** @param reason EPOCH_NOT_FOUND, or META_UNAVAILABLE; a retry may succeed after the latter */
+        /** @param reason EPOCH_NOT_FOUND, or NO_QUORUM; a retry may succeed after the latter */
         record Refused<T>(String reason, String message) implements PastAnswer<T> {}
     }
 
@@ -64,7 +65,8 @@ public final class OrchestratorClient {
     }
 
     /**
-     * Sends an order. The answer comes when the topology has it; moves that follow from it are done in the background.
+     * Sends an order. The answer comes when this node knows the topology with the change, and for a new table when its partitions
+     * have primaries; at the latest a little before the deadline. Moves that follow from the order are done in the background.
      */
     public CompletionStage<OrchestratorReply> order(Order order, long deadlineNanos) {
         long millisLeft = millisTo(deadlineNanos);
@@ -72,6 +74,7 @@ public final class OrchestratorClient {
             return CompletableFuture.completedFuture(new OrchestratorReply.Refused(
                     "DEADLINE_EXCEEDED", "the deadline had passed before anything was done"));
         }
+        long answerBy = ChangeQueue.answerBy(millisLeft, System.nanoTime());
         String requestId = UUID.randomUUID().toString();
         var repeating = new AtomicReference<Cancellable>();
         CompletionStage<OrchestratorReply> reply = AskPattern.ask(
@@ -94,7 +97,7 @@ public final class OrchestratorClient {
                             ? answer
                             : new OrchestratorReply.Unknown("the orchestrator did not answer in " + millisLeft + " ms");
                 })
-                .thenCompose(answer -> answered(answer, deadlineNanos));
+                .thenCompose(answer -> awaitTopology(order, answer, answerBy));
     }
 
     /** The number of planned moves that have not begun; empty if the orchestrator does not answer within a second. */
@@ -112,7 +115,7 @@ public final class OrchestratorClient {
                 return new PastAnswer.Found<>(found.topology());
             }
             if (loaded instanceof MetaStore.Loaded.Failed failed) {
-                return new PastAnswer.Refused<>("META_UNAVAILABLE", failed.message());
+                return new PastAnswer.Refused<>("NO_QUORUM", failed.message());
             }
             return new PastAnswer.Refused<>(
                     "EPOCH_NOT_FOUND",
@@ -129,7 +132,7 @@ public final class OrchestratorClient {
         return meta.history(after, to)
                 .handle((changes, failure) -> failure == null
                         ? new PastAnswer.Found<>(changes)
-                        : new PastAnswer.Refused<>("META_UNAVAILABLE", String.valueOf(failure.getMessage())));
+                        : new PastAnswer.Refused<>("NO_QUORUM", String.valueOf(failure.getMessage())));
     }
 
     /**
@@ -144,14 +147,39 @@ public final class OrchestratorClient {
         return TimeUnit.NANOSECONDS.toMillis(deadlineNanos - System.nanoTime());
     }
 
-    /** Waits until this node knows the topology with the change. */
-    private CompletionStage<OrchestratorReply> answered(OrchestratorReply reply, long deadlineNanos) {
+    private CompletionStage<OrchestratorReply> awaitTopology(Order order, OrchestratorReply reply, long answerBy) {
         if (!(reply instanceof OrchestratorReply.Done done)) {
             return CompletableFuture.completedFuture(reply);
         }
-        long nanosLeft = Math.max(1, deadlineNanos - System.nanoTime());
-        return view.reached(new Epoch(done.epoch()))
-                .completeOnTimeout(view.current(), nanosLeft, TimeUnit.NANOSECONDS)
-                .thenApply(topology -> reply);
+        var epoch = new Epoch(done.epoch());
+        long nanosLeft = Math.max(1, answerBy - System.nanoTime());
+        return view.first(topology -> !epoch.isNewerThan(topology.epoch())
+                        && (partitionsNotReady(order, epoch, topology) == 0 || isGone(order, epoch, topology)))
+                .completeOnTimeout(null, nanosLeft, TimeUnit.NANOSECONDS)
+                .thenApply(shown ->
+                        new OrchestratorReply.Done(done.epoch(), partitionsNotReady(order, epoch, view.current())));
+    }
+
+    /** Whether a new table was dropped again, and perhaps replaced by another one with its name. */
+    private static boolean isGone(Order order, Epoch created, Topology topology) {
+        return order instanceof Order.CreateTable create
+                && topology.table(create.name())
+                        .filter(table -> !table.createdEpoch().isNewerThan(created))
+                        .isEmpty();
+    }
+
+    /**
+     * The number of partitions of a new table that have no primary yet; 0 for other orders. While the topology does not show the
+     * table, it is the number in the order, or 1 if there is none.
+     */
+    private static int partitionsNotReady(Order order, Epoch created, Topology topology) {
+        if (!(order instanceof Order.CreateTable create)) {
+            return 0;
+        }
+        return isGone(order, created, topology)
+                ? create.partitions().orElse(1)
+                : (int) topology.partitionsOf(create.name()).stream()
+                        .filter(partition -> partition.primary().isEmpty())
+                        .count();
     }
 }

@@ -1,11 +1,12 @@
 package io.aitta.orchestrator;
 
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonSubTypes.Type;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
-import io.aitta.core.PartitionId;
-import io.aitta.core.replication.Term;
 import io.aitta.core.topology.NodeInfo;
-import io.aitta.core.topology.Primary;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.core.topology.cluster.KnownCluster;
@@ -27,7 +28,29 @@ public sealed interface OrchestratorMessage {
             implements OrchestratorMessage, CborMessage {}
 
     /** A request that is answered with an {@link OrchestratorReply}. */
-    record Change(Order order, Asking asking) implements OrchestratorMessage, CborMessage {}
+    record Change(
+            @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "order")
+                    @JsonSubTypes({
+                        @Type(Order.CreateTable.class),
+                        @Type(Order.AlterTable.class),
+                        @Type(Order.DropTable.class),
+                        @Type(Order.SetNodeWeight.class),
+                        @Type(Order.SetNodeZone.class),
+                        @Type(Order.DrainNode.class),
+                        @Type(Order.UndrainNode.class),
+                        @Type(Order.RemoveNode.class),
+                        @Type(Order.SetReplicas.class),
+                        @Type(Order.SetLearners.class),
+                        @Type(Order.MoveReplica.class),
+                        @Type(Order.CancelMove.class),
+                        @Type(Order.PreferPrimary.class),
+                        @Type(Order.Rebalance.class),
+                        @Type(Order.PauseBalancing.class),
+                        @Type(Order.RecoverPartition.class)
+                    })
+                    Order order,
+            Asking asking)
+            implements OrchestratorMessage, CborMessage {}
 
     /**
      * The sender of a request for a change.
@@ -42,22 +65,7 @@ public sealed interface OrchestratorMessage {
     record AskStatus(ActorRef<OrchestratorReply> replyTo) implements OrchestratorMessage, CborMessage {}
 
     /** Reports new primaries. There is no answer: a node repeats its reports until the topology shows them. */
-    record ReportPrimaries(List<Report> reports) implements OrchestratorMessage, CborMessage {}
-
-    record Report(String table, long tableEpoch, int partition, long term, NodeId node) {
-        static Report of(PartitionId partition, Primary primary) {
-            return new Report(
-                    partition.table(),
-                    partition.tableEpoch(),
-                    partition.partition(),
-                    primary.term().value(),
-                    primary.node());
-        }
-
-        PrimaryReport decoded() {
-            return new PrimaryReport(new PartitionId(table, tableEpoch, partition), new Primary(new Term(term), node));
-        }
-    }
+    record ReportPrimaries(List<PrimaryReport> reports) implements OrchestratorMessage, CborMessage {}
 
     /** Stops the orchestrator, because another node takes over. */
     record Stop() implements OrchestratorMessage, CborMessage {}

@@ -6,13 +6,18 @@ import java.util.OptionalInt;
 /** The orchestrator's answer to a request. */
 public sealed interface OrchestratorReply extends CborMessage {
     /**
-     * The change is done. When a client gets this answer, its node's {@link TopologyView} has reached the epoch too, unless
-     * the deadline came first.
+     * The change is done. {@link OrchestratorClient} passes this answer on when its node's {@link TopologyView} has reached the
+     * epoch too, unless the deadline comes first.
      *
      * @param epoch in which the change took effect
-     * @param partitionsNotReady the partitions of a created table that have no primary yet; else 0
+     * @param partitionsNotReady the number of partitions of a new table that had no primary at the deadline
      */
-    record Done(long epoch, int partitionsNotReady) implements OrchestratorReply {}
+    record Done(long epoch, int partitionsNotReady) implements OrchestratorReply {
+        /** The orchestrator's answer. It does not wait for primaries: the client does. */
+        Done(long epoch) {
+            this(epoch, 0);
+        }
+    }
 
     /**
      * Nothing happened.

@@ -1,7 +1,8 @@
 package io.aitta.orchestrator;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigException;
+import io.aitta.config.ConfigException;
+import io.aitta.config.ConfigSection;
 import io.aitta.core.topology.TopologyCommand.TableDefaults;
 import io.aitta.core.topology.conductor.Conductor;
 import io.aitta.core.topology.rules.TopologyState;
@@ -31,45 +32,34 @@ public record OrchestratorSettings(
         Conductor.Settings conductor) {
     /** @throws ConfigException with the name of the key, if one is missing or out of range */
     public static OrchestratorSettings from(Config config) {
-        int metaReplicas = within(config, "aitta.meta.replicas", 1, TopologyState.MAX_REPLICAS);
-        if (metaReplicas % 2 == 0) {
-            throw new ConfigException.BadValue(
-                    "aitta.meta.replicas", metaReplicas + " is even; use an odd number: one less is just as safe");
-        }
+        var meta = ConfigSection.of(config, "aitta.meta");
+        var table = ConfigSection.of(config, "aitta.table");
+        var orchestrator = ConfigSection.of(config, "aitta.orchestrator");
+        int metaReplicas = meta.integer("replicas", 1, TopologyState.MAX_REPLICAS);
+        meta.require(metaReplicas % 2 == 1, "replicas", "an odd number; one less is just as safe");
         return new OrchestratorSettings(
                 config.getStringList("aitta.node.seeds"),
-                within(config, "aitta.bootstrap.expect-nodes", 1, 1_000),
+                ConfigSection.of(config, "aitta.bootstrap").integer("expect-nodes", 1, 1_000),
                 metaReplicas,
                 new TableDefaults(
-                        within(config, "aitta.table.default-partitions", 1, TopologyState.MAX_PARTITIONS),
-                        within(config, "aitta.table.default-replicas", 1, TopologyState.MAX_REPLICAS)),
+                        table.integer("default-partitions", 1, TopologyState.MAX_PARTITIONS),
+                        table.integer("default-replicas", 1, TopologyState.MAX_REPLICAS)),
                 config.getDuration("aitta.bootstrap.hello-interval"),
                 config.getDuration("aitta.bootstrap.settle"),
                 config.getDuration("aitta.bootstrap.duplicate-grace"),
-                within(config, "aitta.orchestrator.max-queued", 1, 1_000_000),
+                orchestrator.integer("max-queued", 1, 1_000_000),
                 config.getDuration("aitta.orchestrator.report-window"),
                 config.getDuration("aitta.orchestrator.write-timeout"),
                 config.getDuration("aitta.orchestrator.retry-after"),
-                conductor(config.getConfig("aitta.orchestrator")));
-    }
-
-    private static Conductor.Settings conductor(Config config) {
-        return new Conductor.Settings(
-                within(config, "moves-at-once", 1, 1_000),
-                within(config, "moves-of-node", 1, 1_000),
-                within(config, "transfers-at-once", 1, 1_000),
-                config.getDuration("repair-after").toNanos(),
-                config.getDuration("return-primary-after").toNanos(),
-                config.getDuration("target-patience").toNanos(),
-                config.getDuration("slow-down-after").toNanos(),
-                config.getBoolean("auto-balance"));
-    }
-
-    private static int within(Config config, String key, int least, int most) {
-        int value = config.getInt(key);
-        if (value < least || value > most) {
-            throw new ConfigException.BadValue(key, value + " is not " + least + " to " + most);
-        }
-        return value;
+                new Conductor.Settings(
+                        orchestrator.integer("moves-at-once", 1, 1_000),
+                        orchestrator.integer("moves-of-node", 1, 1_000),
+                        orchestrator.integer("transfers-at-once", 1, 1_000),
+                        config.getDuration("aitta.orchestrator.repair-after").toNanos(),
+                        config.getDuration("aitta.orchestrator.return-primary-after")
+                                .toNanos(),
+                        config.getDuration("aitta.orchestrator.target-patience").toNanos(),
+                        config.getDuration("aitta.orchestrator.slow-down-after").toNanos(),
+                        orchestrator.flag("auto-balance")));
     }
 }

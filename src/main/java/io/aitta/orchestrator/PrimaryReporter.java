@@ -4,7 +4,7 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.Topology;
-import io.aitta.orchestrator.OrchestratorMessage.Report;
+import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -88,8 +88,8 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
         isGathering = false;
         Topology topology = view.current();
         pending.entrySet().removeIf(entry -> isSettled(topology, entry.getKey(), entry.getValue()));
-        List<Report> reports = new ArrayList<>();
-        pending.forEach((partition, primary) -> reports.add(Report.of(partition, primary)));
+        List<PrimaryReport> reports = new ArrayList<>();
+        pending.forEach((partition, primary) -> reports.add(new PrimaryReport(partition, primary)));
         for (int from = 0; from < reports.size(); from += MAX_OF_MESSAGE) {
             int to = Math.min(reports.size(), from + MAX_OF_MESSAGE);
             orchestrator.tell(new OrchestratorMessage.ReportPrimaries(List.copyOf(reports.subList(from, to))));

@@ -33,12 +33,11 @@ final class RecentRequests {
     }
 
     /** Remembers that the request of this change was done, because the change was written as an epoch. */
-    void landed(EpochChange change) {
+    void markDone(EpochChange change) {
         int end = change.changeId().indexOf('/');
         if (end > 0) {
-            answered(
-                    change.changeId().substring(0, end),
-                    new OrchestratorReply.Done(change.epoch().value(), 0));
+            var done = new OrchestratorReply.Done(change.epoch().value());
+            answered(change.changeId().substring(0, end), done);
         }
     }
 

@@ -1,8 +1,8 @@
 package io.aitta.orchestrator;
 
+import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
-import io.aitta.core.topology.Epoch;
-import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.cluster.KnownCluster;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -10,8 +10,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.function.BiConsumer;
-import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -31,7 +29,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * tells anyone.
  */
 final class Registrar extends AbstractBehavior<RegistrarMessage> {
-    private static final int RARELY = 10;
+    private static final int INTERVAL_FACTOR_WHEN_WELCOMED = 10;
     private static final Duration WRITE_RETRY = Duration.ofSeconds(1);
 
     private final TimerScheduler<RegistrarMessage> timers;
@@ -39,26 +37,23 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     private final String member;
     private final ActorRef<OrchestratorMessage> orchestrator;
     private final Duration helloInterval;
-    private final Consumer<KnownCluster> onWelcome;
-    private final BiConsumer<String, String> onRejected;
     private final List<AutoCloseable> subscriptions;
     // The version on disk.
     private Optional<KnownCluster> known;
     // The newest version. It is on disk too, unless it is being written.
     private KnownCluster learned;
+    // The members of _meta in the last topology; null before the first one.
+    private KnownCluster seen;
+    private boolean isListed;
+    private Optional<NodeId> orchestratorNode;
     private boolean isWriting;
     private boolean isWelcomed;
 
-    /** @param member the address of this actor system; {@link Orchestrator#start} explains the other parameters */
+    /** @param member the address of this actor system */
     static Behavior<RegistrarMessage> create(
-            Orchestrator.Node node,
-            String member,
-            ActorRef<OrchestratorMessage> orchestrator,
-            Duration helloInterval,
-            Consumer<KnownCluster> onWelcome,
-            BiConsumer<String, String> onRejected) {
-        return Behaviors.setup(context -> Behaviors.withTimers(timers ->
-                new Registrar(context, timers, node, member, orchestrator, helloInterval, onWelcome, onRejected)));
+            Orchestrator.Node node, String member, ActorRef<OrchestratorMessage> orchestrator, Duration helloInterval) {
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new Registrar(context, timers, node, member, orchestrator, helloInterval)));
     }
 
     private Registrar(
@@ -67,64 +62,21 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
             Orchestrator.Node node,
             String member,
             ActorRef<OrchestratorMessage> orchestrator,
-            Duration helloInterval,
-            Consumer<KnownCluster> onWelcome,
-            BiConsumer<String, String> onRejected) {
+            Duration helloInterval) {
         super(context);
         this.timers = timers;
         this.node = node;
         this.member = member;
         this.orchestrator = orchestrator;
         this.helloInterval = helloInterval;
-        this.onWelcome = onWelcome;
-        this.onRejected = onRejected;
-        known = node.memory().known();
+        known = node.clusterFile().known();
         learned = known.orElse(null);
+        orchestratorNode = node.states().oldest();
+        var self = context.getSelf();
         subscriptions = List.of(
-                watchOrchestrator(node.states(), context.getSelf()),
-                watchTopology(node.view(), node.info(), context.getSelf()));
+                node.states().subscribe(() -> self.tell(new RegistrarMessage.NodesChanged())),
+                node.view().subscribe(topology -> self.tell(new RegistrarMessage.TopologySeen(topology))));
         sayHello();
-    }
-
-    private static AutoCloseable watchOrchestrator(NodeStates states, ActorRef<RegistrarMessage> self) {
-        var last = new Object() {
-            Optional<?> orchestrator = states.oldest();
-        };
-        return states.subscribe(() -> {
-            var now = states.oldest();
-            if (!now.equals(last.orchestrator)) {
-                last.orchestrator = now;
-                self.tell(new RegistrarMessage.SayHello());
-            }
-        });
-    }
-
-    private static AutoCloseable watchTopology(TopologyView view, NodeInfo node, ActorRef<RegistrarMessage> self) {
-        var last = new Object() {
-            List<?> meta = List.of();
-            Epoch epoch = Epoch.ZERO;
-            boolean isListed;
-        };
-        return view.subscribe(topology -> {
-            if (topology.partition(PartitionId.META).isEmpty()) {
-                return;
-            }
-            var cluster = KnownCluster.of(topology);
-            // If epochs were missed, _meta may have moved away and back in between.
-            boolean isGapless = topology.epoch().equals(last.epoch.next());
-            last.epoch = topology.epoch();
-            if (!isGapless || !cluster.meta().equals(last.meta)) {
-                last.meta = cluster.meta();
-                self.tell(new RegistrarMessage.MetaSeen(cluster));
-            }
-            boolean isListed = topology.node(node.id())
-                    .filter(listed -> listed.incarnation().equals(node.incarnation()))
-                    .isPresent();
-            if (last.isListed && !isListed) {
-                self.tell(new RegistrarMessage.SayHello());
-            }
-            last.isListed = isListed;
-        });
     }
 
     @Override
@@ -132,7 +84,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         return newReceiveBuilder()
                 .onMessage(RegistrarMessage.SayHello.class, message -> sayHello())
                 .onMessage(RegistrarMessage.Welcome.class, this::onWelcome)
-                .onMessage(RegistrarMessage.MetaSeen.class, seen -> onMetaSeen(seen.cluster()))
+                .onMessage(RegistrarMessage.NodesChanged.class, changed -> onNodesChanged())
+                .onMessage(RegistrarMessage.TopologySeen.class, seen -> onTopology(seen.topology()))
                 .onMessage(RegistrarMessage.Remembered.class, this::onRemembered)
                 .onMessage(RegistrarMessage.RememberAgain.class, message -> {
                     write();
@@ -156,23 +109,43 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     }
 
     private Behavior<RegistrarMessage> onWelcome(RegistrarMessage.Welcome welcome) {
-        timers.startSingleTimer(new RegistrarMessage.SayHello(), helloInterval.multipliedBy(RARELY));
+        timers.startSingleTimer(
+                new RegistrarMessage.SayHello(), helloInterval.multipliedBy(INTERVAL_FACTOR_WHEN_WELCOMED));
         KnownCluster cluster = welcome.cluster();
         if (learned == null || !cluster.clusterId().equals(learned.clusterId()) || cluster.isNewerThan(learned)) {
             learn(cluster);
         } else if (!isWelcomed && !isWriting) {
             isWelcomed = true;
-            onWelcome.accept(learned);
+            node.onWelcome().accept(learned);
         }
         return this;
     }
 
+    private Behavior<RegistrarMessage> onNodesChanged() {
+        var before = orchestratorNode;
+        orchestratorNode = node.states().oldest();
+        return orchestratorNode.equals(before) ? this : sayHello();
+    }
+
     /** Stores new members of {@code _meta}. A node without a cluster waits for its welcome first. */
-    private Behavior<RegistrarMessage> onMetaSeen(KnownCluster cluster) {
-        if (learned != null && cluster.isNewerThan(learned)) {
+    private Behavior<RegistrarMessage> onTopology(Topology topology) {
+        if (topology.partition(PartitionId.META).isEmpty()) {
+            return this;
+        }
+        var cluster = KnownCluster.of(topology);
+        // If epochs were missed, _meta may have moved away and back in between.
+        boolean isUnchanged = seen != null
+                && cluster.asOf().equals(seen.asOf().next())
+                && cluster.meta().equals(seen.meta());
+        seen = cluster;
+        if (!isUnchanged && learned != null && cluster.isNewerThan(learned)) {
             learn(cluster);
         }
-        return this;
+        boolean wasListed = isListed;
+        isListed = topology.node(node.info().id())
+                .filter(listed -> listed.incarnation().equals(node.info().incarnation()))
+                .isPresent();
+        return wasListed && !isListed ? sayHello() : this;
     }
 
     private void learn(KnownCluster cluster) {
@@ -189,7 +162,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         var blocking = getContext().getSystem().dispatchers().lookup(DispatcherSelector.blocking());
         getContext()
                 .pipeToSelf(
-                        CompletableFuture.runAsync(() -> node.memory().remember(cluster), blocking),
+                        CompletableFuture.runAsync(() -> node.clusterFile().remember(cluster), blocking),
                         (done, failure) -> new RegistrarMessage.Remembered(cluster, failure));
     }
 
@@ -200,14 +173,17 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         isWriting = false;
         isWelcomed = true;
         known = Optional.of(message.cluster());
-        onWelcome.accept(message.cluster());
+        node.onWelcome().accept(message.cluster());
         if (learned != message.cluster()) {
             write();
         }
         return this;
     }
 
-    /** A disk may be full for a while. Any other reason lasts: the files belong to another cluster, or are damaged. */
+    /**
+     * Tries again if the disk has failed, because it may only be full for a while. Other failures are final: the files
+     * belong to another cluster, or are damaged.
+     */
     private Behavior<RegistrarMessage> cannotRemember(Throwable thrown) {
         Throwable failure = thrown instanceof CompletionException ? thrown.getCause() : thrown;
         if (!(failure instanceof UncheckedIOException)) {
@@ -219,7 +195,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     }
 
     private Behavior<RegistrarMessage> rejected(String reason, String message) {
-        onRejected.accept(reason, message);
+        node.onRejected().accept(reason, message);
         return Behaviors.stopped();
     }
 }

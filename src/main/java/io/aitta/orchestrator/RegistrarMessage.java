@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import io.aitta.config.CborMessage;
+import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.cluster.KnownCluster;
 
 /** Messages to a node's registrar. */
@@ -15,8 +16,9 @@ public sealed interface RegistrarMessage {
 
     record SayHello() implements RegistrarMessage {}
 
-    /** The topology shows these members of {@code _meta}. */
-    record MetaSeen(KnownCluster cluster) implements RegistrarMessage {}
+    record NodesChanged() implements RegistrarMessage {}
+
+    record TopologySeen(Topology topology) implements RegistrarMessage {}
 
     /** @param failure null if the cluster is on disk */
     record Remembered(KnownCluster cluster, Throwable failure) implements RegistrarMessage {}

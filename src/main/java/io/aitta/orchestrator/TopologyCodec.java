@@ -127,7 +127,7 @@ public final class TopologyCodec {
         }
     }
 
-    /** Nothing for a table that was made without options. */
+    /** Returns empty if all options have their defaults. */
     static Optional<TableOptionsRecord> encode(TableOptions options) {
         if (options.equals(TableOptions.DEFAULT)) {
             return Optional.empty();
@@ -223,7 +223,9 @@ public final class TopologyCodec {
         } else if (!partition.founders().equals(partition.voters())) {
             partition.founders().forEach(founder -> record.addFounders(positions.get(founder)));
         }
-        record.setReplicasWanted(partition.replicasWanted()).setRecovering(partition.recovering());
+        record.setReplicasWanted(partition.replicasWanted())
+                .setRecovering(partition.recovering())
+                .setKeepsLearners(partition.keepsLearners());
         partition.primary().ifPresent(primary -> record.setPrimaryTerm(
                         primary.term().value())
                 .setPrimary(positions.get(primary.node())));
@@ -249,7 +251,8 @@ public final class TopologyCodec {
                 primary,
                 new Term(Math.max(record.getPrimaryTerm(), record.getKnownTerm())),
                 record.getReplicasWanted(),
-                record.getRecovering());
+                record.getRecovering(),
+                record.getKeepsLearners());
     }
 
     private static List<NodeId> founders(PartitionRecord record, List<ReplicaInfo> replicas, List<NodeInfo> nodes) {

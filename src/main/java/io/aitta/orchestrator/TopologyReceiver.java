@@ -37,7 +37,7 @@ final class TopologyReceiver extends AbstractBehavior<TopologyReceiver.Message> 
     record NewEpoch(String clusterId, long epoch, Optional<byte[]> change, ActorRef<TopologySpreader.Message> spreader)
             implements Message, CborMessage {}
 
-    /** @param topology the whole, encoded */
+    /** @param topology the whole topology, encoded */
     record Whole(byte[] topology) implements Message, CborMessage {}
 
     private record Gossiped(Replicator.SubscribeResponse<LWWRegister<ByteString>> response) implements Message {}
@@ -48,26 +48,26 @@ final class TopologyReceiver extends AbstractBehavior<TopologyReceiver.Message> 
     private record Cached(Topology topology, Throwable failure) implements Message {}
 
     private final TopologyView view;
-    private final ClusterFile memory;
+    private final ClusterFile clusterFile;
     private final TimerScheduler<Message> timers;
     private boolean caching;
 
-    static Behavior<Message> create(TopologyView view, ClusterFile memory) {
+    static Behavior<Message> create(TopologyView view, ClusterFile clusterFile) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> DistributedData.withReplicatorMessageAdapter(
                 (ReplicatorMessageAdapter<Message, LWWRegister<ByteString>> replicator) -> {
                     replicator.subscribe(TopologySpreader.KEY, Gossiped::new);
                     context.getSystem().receptionist().tell(Receptionist.register(SERVICE, context.getSelf()));
-                    return new TopologyReceiver(context, timers, view, memory);
+                    return new TopologyReceiver(context, timers, view, clusterFile);
                 })));
     }
 
     private TopologyReceiver(
-            ActorContext<Message> context, TimerScheduler<Message> timers, TopologyView view, ClusterFile memory) {
+            ActorContext<Message> context, TimerScheduler<Message> timers, TopologyView view, ClusterFile clusterFile) {
         super(context);
         context.setLoggerName(TopologyReceiver.class);
         this.timers = timers;
         this.view = view;
-        this.memory = memory;
+        this.clusterFile = clusterFile;
     }
 
     @Override
@@ -106,10 +106,6 @@ final class TopologyReceiver extends AbstractBehavior<TopologyReceiver.Message> 
 
     private Behavior<Message> take(Topology topology) {
         view.offer(topology);
-        return cacheSoon();
-    }
-
-    private Behavior<Message> cacheSoon() {
         return caching || timers.isTimerActive(CacheNow.class) ? this : onCacheNow();
     }
 
@@ -122,7 +118,7 @@ final class TopologyReceiver extends AbstractBehavior<TopologyReceiver.Message> 
         var blocking = getContext().getSystem().dispatchers().lookup(DispatcherSelector.blocking());
         getContext()
                 .pipeToSelf(
-                        CompletableFuture.runAsync(() -> memory.cacheTopology(topology), blocking),
+                        CompletableFuture.runAsync(() -> clusterFile.cacheTopology(topology), blocking),
                         (done, failure) -> new Cached(topology, failure));
         return this;
     }
@@ -132,7 +128,7 @@ final class TopologyReceiver extends AbstractBehavior<TopologyReceiver.Message> 
         if (cached.failure() == null) {
             view.stored(cached.topology());
         } else {
-            getContext().getLog().warn("The topology could not be kept on disk; trying again", cached.failure());
+            getContext().getLog().warn("The topology could not be written to disk; trying again", cached.failure());
         }
         timers.startSingleTimer(CacheNow.class, new CacheNow(), cached.failure() == null ? CACHE_PAUSE : CACHE_RETRY);
         return this;

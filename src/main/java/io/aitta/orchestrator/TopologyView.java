@@ -1,8 +1,8 @@
 package io.aitta.orchestrator;
 
-import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.cluster.KnownCluster;
+import io.aitta.partition.EssentialActors;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -36,13 +36,15 @@ public final class TopologyView {
     }
 
     /** Starts with the copy on disk if it is of this cluster, and then follows the orchestrator's topologies. */
-    public static TopologyView start(ActorSystem<?> system, ClusterFile memory) {
-        String remembered = memory.known().map(KnownCluster::clusterId).orElse("");
-        Topology first = memory.cachedTopology()
+    public static TopologyView start(ActorSystem<?> system, ClusterFile clusterFile) {
+        String remembered = clusterFile.known().map(KnownCluster::clusterId).orElse("");
+        Topology first = clusterFile
+                .cachedTopology()
                 .filter(cached -> cached.clusterId().equals(remembered))
                 .orElse(Topology.EMPTY);
         var view = new TopologyView(first, remembered);
-        system.systemActorOf(TopologyReceiver.create(view, memory), "aitta-topology-receiver", Props.empty());
+        EssentialActors.start(
+                system, TopologyReceiver.create(view, clusterFile), "aitta-topology-receiver", Props.empty());
         return view;
     }
 
@@ -64,11 +66,11 @@ public final class TopologyView {
             List<Consumer<Topology>> list, Consumer<Topology> consumer, Supplier<Topology> present) {
         list.add(consumer);
         call(consumer, present.get());
-        return () -> {
-            synchronized (this) {
-                list.remove(consumer);
-            }
-        };
+        return () -> unsubscribe(list, consumer);
+    }
+
+    private synchronized void unsubscribe(List<Consumer<Topology>> list, Consumer<Topology> consumer) {
+        list.remove(consumer);
     }
 
     /**
@@ -90,31 +92,19 @@ public final class TopologyView {
         List.copyOf(rememberers).forEach(consumer -> call(consumer, topology));
     }
 
-    /** Completes when the view has reached the epoch. Never fails, so callers must set a timeout. */
-    public CompletableFuture<Topology> reached(Epoch epoch) {
-        return first(topology -> !epoch.isNewerThan(topology.epoch()));
-    }
-
     /**
-     * Completes with the first topology that meets the condition: the current one or a later one. Callers must set a timeout on
-     * this future itself, because it is looked after until it completes.
+     * Completes with the first topology that meets the condition: the current one or a later one. Set a timeout on
+     * the returned future itself: until that future completes, every new topology is tested.
      */
     public CompletableFuture<Topology> first(Predicate<Topology> condition) {
         var first = new CompletableFuture<Topology>();
-        Consumer<Topology> waiter = topology -> {
+        Consumer<Topology> consumer = topology -> {
             if (condition.test(topology)) {
                 first.complete(topology);
             }
         };
-        synchronized (this) {
-            consumers.add(waiter);
-            call(waiter, current);
-        }
-        first.whenComplete((topology, failure) -> {
-            synchronized (this) {
-                consumers.remove(waiter);
-            }
-        });
+        subscribe(consumer);
+        first.whenComplete((topology, failure) -> unsubscribe(consumers, consumer));
         return first;
     }
 

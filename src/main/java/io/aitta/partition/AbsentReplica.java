@@ -80,7 +80,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private Behavior<Replica.Command> onRequest(Replica.Request request) {
         var target = target();
         if (request.hops() < Replica.MAX_HOPS && target.isPresent()) {
-            wiring.refs().of(id, target.get()).tell(request.forwarded(request.remainingMillis()));
+            request.forward(wiring.refs().of(id, target.get()));
         } else {
             keepOrRefuse(request);
         }

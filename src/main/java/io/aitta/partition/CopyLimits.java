@@ -42,7 +42,7 @@ public final class CopyLimits {
         return new CopyLimits(section.integer("copies-at-once", 1, MAX_COPIES), bytesPerSecond);
     }
 
-    /** Keeps the comparisons of replicas to the bandwidth. */
+    /** Limits the bandwidth of comparisons of replicas. */
     public Pace comparing() {
         return comparing;
     }
@@ -64,7 +64,7 @@ public final class CopyLimits {
         fetches--;
     }
 
-    /** Delays bytes so that they keep to a bandwidth. */
+    /** Computes the delays that keep a transfer within its bandwidth. */
     public static final class Pace {
         private final long bytesPerSecond;
         private long freeAt = Long.MIN_VALUE;

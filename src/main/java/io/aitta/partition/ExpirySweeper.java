@@ -174,7 +174,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
             return false;
         }
         try {
-            return Outcome.parseFrom(done.outcome()).getRemoveExpired().getLookedAt() >= settings.keysAtOnce();
+            return Outcome.parseFrom(done.outcome()).getRemoveExpired().getLookedAt() > 0;
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalStateException(
                     "an outcome of " + answered.replica().id() + " does not decode", e);

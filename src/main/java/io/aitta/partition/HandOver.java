@@ -1,8 +1,10 @@
 package io.aitta.partition;
 
 import io.aitta.core.NodeId;
+import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Status;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.Done;
@@ -30,11 +32,17 @@ public final class HandOver {
                 waiting = true;
                 // The request is repeated in case the replica could not hand over before. A hand-over in progress is
                 // not disturbed.
-                replica.front().tell(Replica.Signal.HAND_OVER);
+                replica.decide(new Input.TransferPrimary(Optional.empty()));
             }
         }
         if (!waiting || System.nanoTime() - until >= 0) {
-            system.log().info("Primaries of {} handed over: {}", self, !waiting);
+            system.log()
+                    .info(
+                            waiting
+                                    ? "Node {} stops while it is primary of some partitions: nobody took over within 5 s. "
+                                            + "The other replicas elect new primaries."
+                                    : "Node {} has handed over all its primaries.",
+                            self);
             done.complete(Done.getInstance());
         } else {
             system.scheduler()

@@ -4,6 +4,8 @@ import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Term;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.Stages;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.Replica.Write;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,12 +29,12 @@ final class InFlight {
      * @param proposedNanos when the writes were proposed
      * @param acceptedNanos when the writes were in the binlog
      */
-    private record Batch(Term term, List<WriteRun> writes, long sinceNanos, long proposedNanos, long acceptedNanos) {
+    private record Batch(Term term, List<Write> writes, long sinceNanos, long proposedNanos, long acceptedNanos) {
         /**
          * The writes that are answered when committed. FAST writes were answered when they got their place in the log.
          */
-        List<WriteRun> unanswered() {
-            return writes.stream().filter(run -> !run.write().fast()).toList();
+        List<Write> unanswered() {
+            return writes.stream().filter(write -> !write.fast()).toList();
         }
     }
 
@@ -41,7 +43,7 @@ final class InFlight {
     private final ReplicaMetrics metrics;
     private final TreeMap<LogIndex, Batch> batches = new TreeMap<>();
     /** The writes that the core is being asked to put into the log; empty most of the time. */
-    private List<WriteRun> proposed = List.of();
+    private List<Write> proposed = List.of();
 
     private long proposedNanos;
     private long applyingNanos;
@@ -57,7 +59,7 @@ final class InFlight {
         this.metrics = metrics;
     }
 
-    void propose(List<WriteRun> writes) {
+    void propose(List<Write> writes) {
         proposed = writes;
         proposedNanos = nanos.getAsLong();
         begun++;
@@ -76,7 +78,14 @@ final class InFlight {
     int accepted(LogIndex index, Term term) {
         var writes = proposed;
         proposed = List.of();
-        var fast = writes.stream().filter(run -> run.write().fast()).toList();
+        var fast = new ArrayList<Write>();
+        int operations = 0;
+        for (var write : writes) {
+            operations += write.count();
+            if (write.fast()) {
+                fast.add(write);
+            }
+        }
         if (!fast.isEmpty()) {
             tell(fast, ranges -> new Replica.Ordered(index.value(), ranges));
         }
@@ -89,11 +98,11 @@ final class InFlight {
         }
         long since = writes.isEmpty() ? proposedNanos : writes.get(0).sinceNanos();
         batches.put(index, new Batch(term, writes, since, proposedNanos, nanos.getAsLong()));
-        return writes.stream().mapToInt(WriteRun::count).sum();
+        return operations;
     }
 
     /** Takes back the proposed writes, because they got no place in the log. Empty if none were proposed. */
-    List<WriteRun> declined() {
+    List<Write> declined() {
         var writes = proposed;
         proposed = List.of();
         return writes;
@@ -111,32 +120,32 @@ final class InFlight {
      * Answers the writes of the entry at {@code index}, which was applied.
      *
      * @param outcomes outcomes of the entry's operations; empty if it has none
-     * @return writes that can never be committed, because an entry of another primary has taken their place; usually empty
      */
-    List<WriteRun> applied(LogIndex index, Term term, List<byte[]> outcomes) {
+    void applied(LogIndex index, Term term, List<byte[]> outcomes) {
         var batch = batches.get(index);
-        if (batch == null) {
-            return List.of();
+        if (batch != null && batch.term().equals(term)) {
+            batches.remove(index);
+            answer(index.value(), batch.writes(), outcomes, stages(batch));
+        } else if (batch != null) {
+            refuseDisplaced(index, batch.term());
         }
-        if (!batch.term().equals(term)) {
-            return takeDisplaced(index, batch.term());
-        }
-        batches.remove(index);
-        answer(index.value(), batch.writes(), outcomes, stages(batch));
-        return List.of();
     }
 
-    /** Removes writes that can no longer be committed, because their place in the log has other entries. */
-    private List<WriteRun> takeDisplaced(LogIndex from, Term term) {
-        var displaced = new ArrayList<WriteRun>();
+    /**
+     * Refuses writes that can no longer be committed, because the entries of another primary have taken their place. They are not
+     * proposed again, which could change their order among the writes of the same call.
+     */
+    private void refuseDisplaced(LogIndex from, Term term) {
         batches.tailMap(from, true).values().removeIf(batch -> {
             boolean same = batch.term().equals(term);
             if (same) {
-                displaced.addAll(batch.unanswered());
+                tell(
+                        batch.unanswered(),
+                        ranges -> new Replica.Refused(
+                                Reason.NO_PRIMARY, "another primary took over before they were committed", ranges));
             }
             return same;
         });
-        return displaced;
     }
 
     /** @return null if the write was too fast to report */
@@ -153,16 +162,15 @@ final class InFlight {
         return stages.totalNanos() >= WORTH_TELLING_NANOS ? stages : null;
     }
 
-    private void answer(long index, List<WriteRun> writes, List<byte[]> outcomes, Stages stages) {
+    private void answer(long index, List<Write> writes, List<byte[]> outcomes, Stages stages) {
         Map<ActorRef<Replica.Answer>, List<Replica.Outcomes>> answers = new LinkedHashMap<>();
         int next = 0;
-        for (var run : writes) {
-            var own = outcomes.subList(next, next + run.count());
-            next += run.count();
-            if (!run.write().fast()) {
-                answers.computeIfAbsent(run.write().replyTo(), ref -> new ArrayList<>())
-                        .add(new Replica.Outcomes(
-                                run.write().group(), run.write().first(), own));
+        for (var write : writes) {
+            var own = outcomes.subList(next, next + write.count());
+            next += write.count();
+            if (!write.fast()) {
+                answers.computeIfAbsent(write.replyTo(), ref -> new ArrayList<>())
+                        .add(new Replica.Outcomes(write.group(), write.first(), own));
             }
         }
         answers.forEach((ref, all) -> tell(ref, index, all, stages));
@@ -212,15 +220,14 @@ final class InFlight {
         batches.clear();
     }
 
-    private static void answerUnknown(List<WriteRun> writes, String message) {
+    private static void answerUnknown(List<Write> writes, String message) {
         tell(writes, ranges -> new Replica.OutcomesUnknown(message, ranges));
     }
 
-    private static void tell(List<WriteRun> writes, Function<List<Replica.Range>, Replica.Answer> answer) {
+    private static void tell(List<Write> writes, Function<List<Replica.Range>, Replica.Answer> answer) {
         Map<ActorRef<Replica.Answer>, List<Replica.Range>> ranges = new LinkedHashMap<>();
-        for (var run : writes) {
-            ranges.computeIfAbsent(run.write().replyTo(), ref -> new ArrayList<>())
-                    .add(run.write().range());
+        for (var write : writes) {
+            ranges.computeIfAbsent(write.replyTo(), ref -> new ArrayList<>()).add(write.range());
         }
         ranges.forEach((ref, all) -> ref.tell(answer.apply(all)));
     }

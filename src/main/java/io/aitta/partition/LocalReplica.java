@@ -3,17 +3,19 @@ package io.aitta.partition;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Entry;
+import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Status;
 import io.aitta.core.topology.conductor.PartitionReport;
 import io.aitta.core.topology.conductor.StepOrder;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.peer.NodeClock;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.store.ReplicaStore;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -45,7 +47,7 @@ public final class LocalReplica {
 
     private final NodeId self;
     private final PartitionId id;
-    private final ActorRef<Replica.Command> front;
+    private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
     private final NodeClock clock;
     volatile ActorRef<ReplicaLog.Command> log;
@@ -57,55 +59,53 @@ public final class LocalReplica {
      */
     volatile long leasedSinceNanos = Long.MAX_VALUE;
     /** Whether requests wait in the {@link Replica} actor, so that {@link ReplicaLog} must wake it after each step. */
-    volatile boolean frontWaits;
+    volatile boolean requestsWait;
     /**
      * The store may show entries up to this index, even if its mark does not say so yet. Set before entries are applied or a
      * full copy is installed.
      */
     volatile long applying;
 
-    private final List<Runnable> movedListeners = new CopyOnWriteArrayList<>();
+    private final List<Runnable> progressListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
     /** Null while no full copy is being fetched. */
     volatile Copying copying;
-    /** The learner for which writes are slowed down; null if there is none. */
-    volatile NodeId slowedFor;
-    /** The entries that the learner in {@link #slowedFor} lacks; empty if that is not known. */
-    volatile OptionalLong learnerLag = OptionalLong.empty();
+    /** Slows down writes when the orchestrator asks for it. */
+    final Throttle throttle = new Throttle();
     /** The time when the current hand-over of the primary role began, by {@link #nowNanos}; 0 if there is none. */
-    volatile long stuckSinceNanos;
+    volatile long handOverSinceNanos;
 
     /** The number of operations that wait to be written to the log. */
     volatile int queuedWrites;
 
     private final Freshness freshness = new Freshness();
-    /** The number of keys that were read from this replica since it was started. */
-    final LongAdder readsServed = new LongAdder();
-    /** The number of operations that this replica ordered as primary since it was started. */
-    final LongAdder writesOrdered = new LongAdder();
+    private final LongAdder readsServed;
 
-    LocalReplica(NodeId self, PartitionId id, ActorRef<Replica.Command> front, ReplicaStore store, NodeClock clock) {
+    /** @param node the replicas of the node, which need not include this one yet */
+    LocalReplica(NodeId self, PartitionId id, ActorRef<Replica.Command> actor, ReplicaStore store, LocalReplicas node) {
         this.self = self;
         this.id = id;
-        this.front = front;
+        this.actor = actor;
         this.store = store;
-        this.clock = clock;
+        this.clock = node.clock();
+        this.readsServed = node.readsServed;
     }
 
     public PartitionId id() {
         return id;
     }
 
-    public ActorRef<Replica.Command> front() {
-        return front;
+    public ActorRef<Replica.Command> actor() {
+        return actor;
     }
 
     public ReplicaStore store() {
         return store;
     }
 
-    ActorRef<ReplicaLog.Command> log() {
-        return log;
+    /** Gives the replication protocol an input. It is lost while the binlog is not open. */
+    void decide(Input input) {
+        log.tell(new ReplicaLog.Decide(input));
     }
 
     /** @return the report on the group; empty unless this is its primary. The future may never complete */
@@ -147,8 +147,8 @@ public final class LocalReplica {
     }
 
     /** These listeners are called on the replica's thread when entries were applied, and when the replica ends. */
-    public List<Runnable> movedListeners() {
-        return movedListeners;
+    public List<Runnable> progressListeners() {
+        return progressListeners;
     }
 
     /** These listeners are called on the replica's thread right after each entry is applied. */
@@ -156,14 +156,12 @@ public final class LocalReplica {
         return appliedListeners;
     }
 
-    void moved() {
-        movedListeners.forEach(Runnable::run);
+    void notifyProgress() {
+        progressListeners.forEach(Runnable::run);
     }
 
     void applied(Entry entry) {
-        if (!appliedListeners.isEmpty()) {
-            appliedListeners.forEach(listener -> listener.accept(entry));
-        }
+        appliedListeners.forEach(listener -> listener.accept(entry));
     }
 
     /** Whether a full copy of another replica is being fetched. */
@@ -178,7 +176,7 @@ public final class LocalReplica {
 
     /** The learner for which this primary slows down writes. */
     public Optional<NodeId> slowedFor() {
-        return Optional.ofNullable(slowedFor);
+        return throttle.learner(status(), nowNanos());
     }
 
     /** The approximate number of operations that wait to be written to the log. */
@@ -199,13 +197,13 @@ public final class LocalReplica {
     }
 
     /** The index up to which the log was applied. A read that starts after this call sees these entries. */
-    public long reached() {
+    public long appliedIndex() {
         return store.mark().getAppliedIndex();
     }
 
     /** Stores evidence of how fresh this replica is: see {@link Freshness}. */
     public void offerEvidence(long index, long sentNanos) {
-        freshness.offer(index, sentNanos, reached());
+        freshness.offer(index, sentNanos, appliedIndex());
     }
 
     /** Whether this replica's log has all entries that a session has seen, so that they only have to be applied. */
@@ -240,7 +238,7 @@ public final class LocalReplica {
             otherwise.accept(read);
         }
         var before = status;
-        if (!isLeased(before)) {
+        if (!isLeased(before) || isAboutToApply(level, before)) {
             return Optional.empty();
         }
         var read = reading.apply(true);
@@ -252,10 +250,27 @@ public final class LocalReplica {
         return Optional.empty();
     }
 
+    /**
+     * Whether a session has seen the place of a FAST write that is in this log and not applied yet. If the write was lost with an
+     * earlier primary, the log may end before its place.
+     */
+    private boolean isAboutToApply(ReadLevel level, Status now) {
+        return level instanceof ReadLevel.Session session
+                && session.index() > appliedIndex()
+                && session.index() <= Math.max(now.lastIndex().value(), applying);
+    }
+
+    /** The refusal of a read when the store fails, for example because a block is damaged. */
+    public Refusal unreadable(RuntimeException failure) {
+        return new Refusal(
+                Reason.NO_PRIMARY,
+                "the replica of " + id + " on " + self + " could not be read: " + failure.getMessage());
+    }
+
     /** Whether this replica has applied enough for a read level. It need not be primary. */
     private boolean isFreshEnough(ReadLevel level) {
         if (level instanceof ReadLevel.Session session) {
-            return session.index() <= reached() && hasApplied();
+            return session.index() <= appliedIndex() && hasApplied();
         }
         return level instanceof ReadLevel.Eventual eventual
                 && isMember()
@@ -269,12 +284,12 @@ public final class LocalReplica {
     private boolean isWithin(long maxStalenessMillis) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(maxStalenessMillis);
         long now = clock.nanos();
-        return freshness.isWithin(nanos, reached(), now) && !clock.hasJumpedSince(now - nanos);
+        return freshness.isWithin(nanos, appliedIndex(), now) && !clock.hasJumpedSince(now - nanos);
     }
 
     /** Whether anything was applied. Otherwise the replica may be about to receive a full copy. */
     boolean hasApplied() {
-        return reached() > 0;
+        return appliedIndex() > 0;
     }
 
     /** Whether the replica belongs to its group. If not, it may lag far behind without knowing. */
@@ -291,7 +306,11 @@ public final class LocalReplica {
     private Reading readApplied(List<GetOperation> gets, boolean leased) {
         var outcomes = store.get(gets, nowMillis());
         readsServed.add(gets.size());
-        // The index is read after the values. So it may be newer than the values, but never older.
-        return new Reading(outcomes, Math.max(applying, reached()), leased);
+        return new Reading(outcomes, newestIndex(), leased);
+    }
+
+    /** After a read: no value that it has seen is newer than the log entry at this index. */
+    public long newestIndex() {
+        return Math.max(applying, appliedIndex());
     }
 }

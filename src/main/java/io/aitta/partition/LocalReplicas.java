@@ -11,7 +11,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
-import java.util.function.Function;
 
 /** The replicas that live on this node. Thread-safe. */
 public final class LocalReplicas {
@@ -24,10 +23,10 @@ public final class LocalReplicas {
     private final Set<PartitionId> leaving = ConcurrentHashMap.newKeySet();
     private final Set<PartitionId> unsure = ConcurrentHashMap.newKeySet();
     private final HandOverTimes handOvers = new HandOverTimes();
-    /** Reads by replicas that have left this node. */
-    private final LongAdder goneReads = new LongAdder();
-
-    private final LongAdder goneWrites = new LongAdder();
+    /** Keys read from replicas of this node since it was started. */
+    final LongAdder readsServed = new LongAdder();
+    /** Operations that primaries of this node put in order since it was started. */
+    final LongAdder writesOrdered = new LongAdder();
 
     public LocalReplicas() {
         this(new NodeClock());
@@ -55,18 +54,12 @@ public final class LocalReplicas {
 
     /** Keys read from replicas of this node since it was started. */
     public long readsServed() {
-        return goneReads.sum() + sum(replica -> replica.readsServed);
+        return readsServed.sum();
     }
 
     /** Operations that primaries of this node put in order since it was started. */
     public long writesOrdered() {
-        return goneWrites.sum() + sum(replica -> replica.writesOrdered);
-    }
-
-    private long sum(Function<LocalReplica, LongAdder> number) {
-        return replicas.values().stream()
-                .mapToLong(replica -> number.apply(replica).sum())
-                .sum();
+        return writesOrdered.sum();
     }
 
     /** Null if the partition has no replica here. */
@@ -101,10 +94,8 @@ public final class LocalReplicas {
 
     void remove(LocalReplica replica) {
         if (replicas.remove(replica.id(), replica)) {
-            goneReads.add(replica.readsServed.sum());
-            goneWrites.add(replica.writesOrdered.sum());
             removedListeners.forEach(listener -> listener.accept(replica.id()));
-            replica.moved();
+            replica.notifyProgress();
         }
     }
 
@@ -120,7 +111,7 @@ public final class LocalReplicas {
 
     void tellReachability(NodeId node, boolean reachable) {
         for (var replica : replicas.values()) {
-            replica.log().tell(new ReplicaLog.Reachability(node));
+            replica.log.tell(new ReplicaLog.Reachability(node));
         }
         if (!reachable) {
             lostListeners.forEach(listener -> listener.accept(node));

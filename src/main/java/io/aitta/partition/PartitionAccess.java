@@ -192,7 +192,7 @@ public interface PartitionAccess {
      * @param tag only keys with this hash tag; null: all keys
      * @param after the key after which to continue; null: start at the beginning of the span
      * @param maxRows at least 1
-     * @param moment names the snapshot of the previous page; empty: take a new snapshot
+     * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
      * @param relaxed continue with a newer snapshot if that of the previous page is closed
      * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
      *     of the previous page, and span, tag and {@code keysOnly} are ignored
@@ -204,7 +204,7 @@ public interface PartitionAccess {
             int maxRows,
             int maxBytes,
             boolean keysOnly,
-            String moment,
+            String snapshot,
             boolean relaxed,
             boolean everything) {}
 
@@ -212,12 +212,12 @@ public interface PartitionAccess {
         /**
          * @param rows the rows; {@code next} is null at the end of the partition. The snapshot is then kept for a few seconds,
          *     so that the same page can be read again
-         * @param moment names the snapshot, for the next page
+         * @param snapshot names the snapshot, for the next page
          * @param index the log index of the snapshot
          * @param term the term of the entry at that index
          * @param timestampMillis when the newest data in the snapshot was ordered, on the primary's clock
          */
-        record Page(ReplicaStore.Page rows, String moment, long index, long term, long timestampMillis)
+        record Page(ReplicaStore.Page rows, String snapshot, long index, long term, long timestampMillis)
                 implements ScanAnswer {}
 
         record Refused(Refusal refusal) implements ScanAnswer {}
@@ -229,12 +229,12 @@ public interface PartitionAccess {
     sealed interface ChangesAnswer {
         /**
          * @param changes the changes; more follow if they were not searched up to {@code index}
-         * @param moment names the snapshot, for the next page
+         * @param snapshot names the snapshot, for the next page
          * @param index the log index of the snapshot
          * @param term the term of the entry at that index
          * @param timestampMillis when the newest data in the snapshot was ordered, on the primary's clock
          */
-        record Page(ReplicaStore.Changes changes, String moment, long index, long term, long timestampMillis)
+        record Page(ReplicaStore.Changes changes, String snapshot, long index, long term, long timestampMillis)
                 implements ChangesAnswer {}
 
         /** Some of the changes are no longer kept. */
@@ -250,13 +250,13 @@ public interface PartitionAccess {
      *
      * @param afterIndex at least 0
      * @param maxBytes approximate maximum size; the changes of one entry are never divided
-     * @param moment names the snapshot of the previous page; empty: take a new snapshot
+     * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
      */
     CompletionStage<ChangesAnswer> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String moment, long deadlineNanos);
+            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos);
 
     /** Closes the snapshot of a scan early. This is optional, because unused snapshots are closed after a while. */
-    default void giveUp(PartitionId partition, String moment) {}
+    default void giveUp(PartitionId partition, String snapshot) {}
 
     sealed interface CountAnswer {
         record Counted(ReplicaStore.Estimate estimate, long index) implements CountAnswer {}
@@ -264,6 +264,6 @@ public interface PartitionAccess {
         record Refused(Refusal refusal) implements CountAnswer {}
     }
 
-    /** Counts the keys of a span, about. */
+    /** Estimates the number and the size of the keys in a span. */
     CompletionStage<CountAnswer> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos);
 }

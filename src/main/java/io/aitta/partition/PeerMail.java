@@ -3,6 +3,7 @@ package io.aitta.partition;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.Sizes;
+import io.aitta.core.replication.Input;
 import io.aitta.core.replication.PeerMessage;
 import io.aitta.partition.peer.Bundle;
 import io.aitta.partition.peer.Bundle.Letter;
@@ -19,31 +20,32 @@ import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sends the messages of this node's replicas to other nodes. All messages that wait for the same node are sent as one, so the
  * cost hardly grows with the number of partitions. A message is delivered at most once, which is all that the replication
- * protocol needs.
+ * protocol needs. Messages from other nodes go directly to the replicas' logs.
  */
 public final class PeerMail extends AbstractBehavior<PeerMail.Command> {
     /** The actor's name under the user guardian. */
     public static final String NAME = "peer-mail";
+
+    private static final Logger LOG = LoggerFactory.getLogger(PeerMail.class);
 
     public sealed interface Command {}
 
     /** A message of a local replica to another node. */
     record Post(PartitionId partition, NodeId to, PeerMessage message) implements Command {}
 
-    /** A node is connected with this one, or no longer. */
+    /** A node may have been connected to this one, or disconnected. */
     private record Connected(NodeId node) implements Command {}
 
     /** Sends the gathered messages. It arrives after all messages that were in the mailbox before. */
     private enum Flush implements Command {
         INSTANCE
     }
-
-    /** Messages of another node's replicas. */
-    record Arrived(Bundle bundle) implements Command {}
 
     /** The free space on this node's disks. Sent once a second. */
     public record OwnDisks(DiskRoom room) implements Command {}
@@ -59,7 +61,7 @@ public final class PeerMail extends AbstractBehavior<PeerMail.Command> {
             NodeId self, LocalReplicas replicas, NodeDirectory directory, PeerConnections connections) {
         return Behaviors.setup(context -> {
             var mail = context.getSelf();
-            connections.receive(bundle -> mail.tell(new Arrived(bundle)), node -> mail.tell(new Connected(node)));
+            connections.receive(bundle -> receive(bundle, self, replicas), node -> mail.tell(new Connected(node)));
             return new PeerMail(context, self, replicas, directory, connections::send);
         });
     }
@@ -88,7 +90,6 @@ public final class PeerMail extends AbstractBehavior<PeerMail.Command> {
         return newReceiveBuilder()
                 .onMessage(Post.class, this::onPost)
                 .onMessage(Flush.class, flush -> onFlush())
-                .onMessage(Arrived.class, this::onArrived)
                 .onMessage(OwnDisks.class, this::onOwnDisks)
                 .onMessage(Connected.class, this::onConnected)
                 .build();
@@ -131,21 +132,20 @@ public final class PeerMail extends AbstractBehavior<PeerMail.Command> {
                 self, to, replicas.clock().ownMillis(), replicas.disks().of(self), List.copyOf(letters));
     }
 
-    private Behavior<Command> onArrived(Arrived arrived) {
-        var bundle = arrived.bundle();
+    /** Gives messages of another node to the replicas of this one. Any thread may call this. */
+    static void receive(Bundle bundle, NodeId self, LocalReplicas replicas) {
         if (!bundle.to().equals(self)) {
-            getContext().getLog().warn("Messages from {} for {} arrived at {}", bundle.from(), bundle.to(), self);
-            return this;
+            LOG.warn("Messages from {} for {} arrived at {}", bundle.from(), bundle.to(), self);
+            return;
         }
         replicas.clock().heard(bundle.from(), bundle.sentMillis());
         replicas.disks().heard(bundle.from(), bundle.room());
         for (var letter : bundle.letters()) {
             var replica = replicas.get(letter.partition());
             if (replica != null) {
-                replica.log().tell(new ReplicaLog.Deliver(bundle.from(), letter.message()));
+                replica.decide(new Input.Receive(bundle.from(), letter.message()));
             }
         }
-        return this;
     }
 
     private Behavior<Command> onConnected(Connected connected) {

@@ -6,7 +6,6 @@ import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Effect;
 import io.aitta.core.replication.Input;
-import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.PeerMessage;
 import io.aitta.core.replication.Status;
 import io.aitta.core.replication.Term;
@@ -19,7 +18,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -43,10 +41,12 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 public final class Replica extends AbstractBehavior<Replica.Command> {
     public sealed interface Command {}
 
-    /** A request of a client. */
+    /** A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link ReplicaWire} converts them. */
     sealed interface Request extends Command, ReplicaWire.Message {
-        /** The time from sending to the deadline. It is relative, because nodes have different clocks. */
-        long remainingMillis();
+        /** When it arrived at this node. */
+        long sinceNanos();
+
+        long deadlineNanos();
 
         ActorRef<Answer> replyTo();
 
@@ -55,8 +55,12 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         Range range();
 
-        /** The same request for another node. */
-        Request forwarded(long nowRemainingMillis);
+        /** Passes the request on to a replica of another node. */
+        void forward(ReplicaRefs.Ref to);
+
+        default boolean isLate(long nowNanos) {
+            return deadlineNanos() - nowNanos <= 0;
+        }
 
         /** Answers that nothing was done. */
         default void refuse(Reason reason, String message) {
@@ -65,7 +69,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Operations of one call, or some consecutive ones of them.
+     * Operations of one call, or some consecutive ones of them. They stay together from the router to the answer, which makes
+     * small operations cheap. If parts of them get different results, the write is divided.
      *
      * @param group number of the call at the node that sent it
      * @param first position in the call of the first of the operations
@@ -75,35 +80,57 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             long group,
             int first,
             boolean fast,
-            long remainingMillis,
+            long sinceNanos,
+            long deadlineNanos,
             ActorRef<Answer> replyTo,
             int hops,
             List<byte[]> operations)
             implements Request {
+        int count() {
+            return operations.size();
+        }
+
+        long bytes() {
+            long bytes = 0;
+            for (var operation : operations) {
+                bytes += operation.length;
+            }
+            return bytes;
+        }
+
         @Override
         public Range range() {
-            return new Range(group, first, operations.size());
+            return new Range(group, first, count());
         }
 
         @Override
-        public Write forwarded(long nowRemainingMillis) {
-            return new Write(group, first, fast, nowRemainingMillis, replyTo, hops + 1, operations);
+        public void forward(ReplicaRefs.Ref to) {
+            new Write(group, first, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations)
+                    .parts(ReplicaWire.MESSAGE_BYTES)
+                    .forEach(to::tell);
         }
 
-        /** The operations from {@code from} on and before {@code to}, counted within this message. */
+        /** The operations from {@code from} on and before {@code to}, counted within this write. */
         Write part(int from, int to) {
-            return from == 0 && to == operations.size()
+            return from == 0 && to == count()
                     ? this
                     : new Write(
-                            group, first + from, fast, remainingMillis, replyTo, hops, operations.subList(from, to));
+                            group,
+                            first + from,
+                            fast,
+                            sinceNanos,
+                            deadlineNanos,
+                            replyTo,
+                            hops,
+                            operations.subList(from, to));
         }
 
-        /** Divides it into messages of about {@code maxBytes}; a single larger operation makes one of its own. */
+        /** Divides the write into messages of about {@code maxBytes}. A larger operation gets its own message. */
         public List<Write> parts(int maxBytes) {
             var parts = new ArrayList<Write>(1);
             int from = 0;
             long bytes = 0;
-            for (int i = 0; i < operations.size(); i++) {
+            for (int i = 0; i < count(); i++) {
                 int size = operations.get(i).length + ReplicaWire.OPERATION_OVERHEAD;
                 if (i > from && bytes + size > maxBytes) {
                     parts.add(part(from, i));
@@ -112,7 +139,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 }
                 bytes += size;
             }
-            parts.add(part(from, operations.size()));
+            parts.add(part(from, count()));
             return parts;
         }
     }
@@ -120,21 +147,22 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** Reads values. An answer that is too large for one message has only the first of them. */
     public record Read(
             ReadLevel level,
-            long remainingMillis,
+            long sinceNanos,
+            long deadlineNanos,
             ActorRef<Answer> replyTo,
             long correlation,
             int hops,
             List<GetOperation> gets)
             implements Request {
-        /** A request that is no group of writes has a single position, 0. */
+        /** A read has a single position, 0. */
         @Override
         public Range range() {
             return new Range(correlation, 0, 1);
         }
 
         @Override
-        public Read forwarded(long nowRemainingMillis) {
-            return new Read(level, nowRemainingMillis, replyTo, correlation, hops + 1, gets);
+        public void forward(ReplicaRefs.Ref to) {
+            to.tell(new Read(level, sinceNanos, deadlineNanos, replyTo, correlation, hops + 1, gets));
         }
     }
 
@@ -142,40 +170,27 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     enum Signal implements Command {
         /** Makes Cluster Sharding start the replica. */
         WAKE,
-        /** Transfers the primary role to another voter, if this is the primary. */
-        HAND_OVER,
         /** The table was dropped or the replica moved away. Waiting and later requests are passed on. */
         RETIRE,
         /** Sent by the shard when the replica retires or the node stops. */
         STOP,
         /** There were no requests for a while. */
         IDLE,
-        /** Sent by the log when its status has changed, or when it has moved while this actor waits. */
-        LOG_MOVED,
+        /** Sent by the log when its status has changed, or when it has made progress while requests wait. */
+        LOG_PROGRESSED,
         /** Sent by the log when a batch is in the binlog. */
-        TAKEN,
+        BATCH_APPENDED,
         /** Some time has passed while requests wait. */
         TICK,
         /** The next batch may be sent to the log. */
-        GO_ON,
-        /** Checks whether the throttling has ended, because no message announces it. */
-        LOOK_AT_THROTTLE,
+        NEXT_BATCH,
         RESTART_LOG,
         /** The log has ended. This arrives after all of its messages. */
         LOG_GONE
     }
 
-    /** Slows down writes until the learner has caught up. Must be repeated about once a second. */
-    record SlowDown(NodeId learner) implements Command {}
-
-    /** The store holds everything up to this index on disk. */
-    record StoreForced(LogIndex index, Term term) implements Command {}
-
     /** Sent by the log with writes that got no place in the binlog. */
-    record Returned(List<WriteRun> writes, Effect.Reason reason, String message) implements Command {}
-
-    /** Sent by the log with writes whose entries another primary has replaced. They will never be committed. */
-    record Displaced(List<WriteRun> writes) implements Command {}
+    record Returned(List<Write> writes, Effect.Reason reason, String message) implements Command {}
 
     /** Answers to the node that sent a request. */
     public sealed interface Answer {}
@@ -219,12 +234,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private static final Duration TICK = Duration.ofMillis(20);
     private static final Duration RESTART_MIN = Duration.ofSeconds(1);
     private static final Duration RESTART_MAX = Duration.ofSeconds(10);
-    private static final Duration LOOK_AT_THROTTLE = Duration.ofMillis(500);
     /**
      * After this number of hops, requests pause before they are passed on, because the nodes disagree about the
      * primary.
      */
-    private static final int SWIFT_HOPS = 3;
+    private static final int HOPS_WITHOUT_PAUSE = 3;
     /** The maximum number of hops. At least a quarter of a second passes before a request is refused. */
     static final int MAX_HOPS = 16;
     /** How long a retired replica passes on requests from nodes that do not know it yet. */
@@ -244,14 +258,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private final TimerScheduler<Command> timers;
     private final LocalReplica local;
     private final WriteQueue writes;
-    private final FrontReads reads;
-    private final Throttle throttle = new Throttle();
+    private final ReadQueue reads;
     /** The batch that is being written to the binlog; null if there is none. */
-    private List<WriteRun> proposing;
+    private List<Write> proposing;
     /** The number of batches that were sent to this log. */
     private long proposed;
-    /** Whether the log has as many uncommitted batches as it may. */
-    private boolean windowFull;
 
     /** Whether the log was asked to renew the lease. */
     private boolean leaseWanted;
@@ -263,15 +274,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private boolean stopping;
     private boolean retiring;
     /** Whether the shard waits for this actor to stop. */
-    private boolean isToEnd;
+    private boolean shardWaits;
     /** Whether the log has ended, so that all requests are only passed on. */
     private boolean isLogGone;
     /** The node that takes over requests while this replica stops. */
-    private Optional<NodeId> heir = Optional.empty();
+    private Optional<NodeId> successor = Optional.empty();
 
     private Term reportedTerm = Term.ZERO;
 
-    /** @param passivate has the shard send {@link Signal#STOP}, and keep what comes for the entity after it */
+    /** @param passivate asks the shard to send {@link Signal#STOP}, and to buffer later messages to this entity */
     static Behavior<Command> create(PartitionId id, ReplicaWiring wiring, Consumer<ActorRef<Command>> passivate) {
         return create(id, wiring, passivate, ReplicaLog::create);
     }
@@ -297,32 +308,27 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         this.timers = timers;
         this.writes = new WriteQueue(wiring.limits());
         this.local = new LocalReplica(
-                wiring.self(),
-                id,
-                context.getSelf(),
-                wiring.store().replica(id),
-                wiring.replicas().clock());
-        this.reads = new FrontReads(local, wiring.limits());
+                wiring.self(), id, context.getSelf(), wiring.store().replica(id), wiring.replicas());
+        this.reads = new ReadQueue(local, wiring.limits());
         startLog();
         wiring.replicas().add(local);
+        if (wiring.replicas().leaving().contains(id)) {
+            // ReplicaHost may have begun the removal before it could see this replica, and would not stop it.
+            context.getSelf().tell(Signal.RETIRE);
+        }
     }
 
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Write.class, this::onWrite)
-                .onMessageEquals(Signal.TAKEN, this::onTaken)
-                .onMessageEquals(Signal.LOG_MOVED, this::onLogMoved)
+                .onMessageEquals(Signal.BATCH_APPENDED, this::onBatchAppended)
+                .onMessageEquals(Signal.LOG_PROGRESSED, this::onProgress)
                 .onMessage(Read.class, this::onRead)
                 .onMessage(Returned.class, this::onReturned)
-                .onMessage(Displaced.class, this::onDisplaced)
                 .onMessageEquals(Signal.TICK, this::onTick)
                 .onMessageEquals(Signal.WAKE, () -> this)
-                .onMessageEquals(Signal.HAND_OVER, () -> tellLog(new Input.TransferPrimary(Optional.empty())))
-                .onMessage(SlowDown.class, this::onSlowDown)
-                .onMessageEquals(Signal.GO_ON, this::onGoOn)
-                .onMessageEquals(Signal.LOOK_AT_THROTTLE, this::onLookAtThrottle)
-                .onMessage(StoreForced.class, forced -> tellLog(new Input.StoreForced(forced.index(), forced.term())))
+                .onMessageEquals(Signal.NEXT_BATCH, this::onProgress)
                 .onMessageEquals(Signal.RESTART_LOG, this::onRestartLog)
                 .onMessageEquals(Signal.RETIRE, this::onRetire)
                 .onMessageEquals(Signal.STOP, this::onStop)
@@ -333,28 +339,22 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 .build();
     }
 
-    private Behavior<Command> tellLog(Input input) {
-        local.log().tell(new ReplicaLog.Decide(input));
-        return this;
-    }
-
     // ---- writes -------------------------------------------------------------------------------------------------
 
     private Behavior<Command> onWrite(Write write) {
-        if (write.remainingMillis() <= 0) {
+        if (write.isLate(local.nowNanos())) {
             refuseLate(write);
             return this;
         }
-        var run = WriteRun.of(write, local.nowNanos());
-        int fitting = writes.offer(run);
-        if (fitting < run.count()) {
-            write.part(fitting, run.count())
+        int fitting = writes.offer(write);
+        if (fitting < write.count()) {
+            write.part(fitting, write.count())
                     .refuse(
                             Reason.OVERLOADED,
                             "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
                                     + " bytes waiting");
         }
-        pump();
+        handleWaiting();
         return this;
     }
 
@@ -362,88 +362,53 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * Refuses writes that add data if a disk is nearly full. Writes to {@code _meta} pass, because changes of tables
      * and moves can free space.
      */
-    private void refuseWhatFindsNoRoom(Status status) {
+    private void refuseGrowthIfDiskIsFull(Status status) {
         if (!id.equals(PartitionId.META)) {
             wiring.replicas()
                     .disks()
-                    .whyNotToGrow(status.membership())
-                    .ifPresent(why ->
-                            writes.takeOut(Operations::adds, run -> run.write().refuse(Reason.DISK_FULL, why)));
+                    .growthRefusal(status.membership())
+                    .ifPresent(why -> writes.takeOut(Operations::adds, write -> write.refuse(Reason.DISK_FULL, why)));
         }
     }
 
     private void propose() {
         long now = local.nowNanos();
-        var learner = throttle.learner(local.status(), now);
-        throttle.look(local.learnerLag, now);
-        if (learner.isPresent() && throttle.nextBatchAtNanos(now) - now > 0) {
-            if (!timers.isTimerActive(Signal.GO_ON)) {
-                timers.startSingleTimer(Signal.GO_ON, Duration.ofNanos(throttle.nextBatchAtNanos(now) - now));
+        var throttle = local.throttle;
+        long pauseNanos = throttle.nextBatchAtNanos(now) - now;
+        if (pauseNanos > 0) {
+            if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
+                timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(pauseNanos));
             }
             return;
         }
         var batch = writes.takeBatch(
-                throttle.mostOperations(writes.count(), wiring.limits().batchOperations()),
-                now,
-                late -> refuseLate(late.write()));
+                throttle.mostOperations(writes.count(), wiring.limits().batchOperations()), now, Replica::refuseLate);
         if (batch.isEmpty()) {
             return;
         }
         var operations = new ArrayList<byte[]>();
-        batch.forEach(run -> operations.addAll(run.operations()));
+        batch.forEach(write -> operations.addAll(write.operations()));
         throttle.batchWent(now);
         proposing = batch;
         proposed++;
-        local.log().tell(new ReplicaLog.Propose(Batches.encode(local.nowMillis(), operations), batch));
+        local.log.tell(new ReplicaLog.Propose(Batches.encode(local.nowMillis(), operations), batch));
     }
 
-    private Behavior<Command> onTaken() {
+    private Behavior<Command> onBatchAppended() {
         proposing = null;
-        pump();
+        handleWaiting();
         return stopLogIfDone();
     }
 
     private Behavior<Command> onReturned(Returned returned) {
         proposing = null;
         if (returned.reason() == Effect.Reason.NO_QUORUM) {
-            returned.writes().forEach(run -> run.write().refuse(Reason.NO_QUORUM, returned.message()));
+            returned.writes().forEach(write -> write.refuse(Reason.NO_QUORUM, returned.message()));
         } else {
-            windowFull |= returned.reason() == Effect.Reason.WINDOW_FULL;
             writes.putBack(returned.writes());
         }
-        pump();
+        handleWaiting();
         return stopLogIfDone();
-    }
-
-    /**
-     * Refuses displaced writes instead of retrying them, which could change their order among the writes of the same
-     * call.
-     */
-    private Behavior<Command> onDisplaced(Displaced displaced) {
-        displaced.writes().forEach(run -> run.write()
-                .refuse(Reason.NO_PRIMARY, "another primary took over before they were committed"));
-        return this;
-    }
-
-    // ---- slow-down ----------------------------------------------------------------------------------------------
-
-    private Behavior<Command> onSlowDown(SlowDown wanted) {
-        local.status().ifPresent(status -> throttle.wanted(wanted.learner(), status, local.nowNanos()));
-        return onLookAtThrottle();
-    }
-
-    private Behavior<Command> onLookAtThrottle() {
-        var learner = throttle.learner(local.status(), local.nowNanos());
-        local.slowedFor = learner.orElse(null);
-        if (learner.isPresent()) {
-            timers.startSingleTimer(Signal.LOOK_AT_THROTTLE, LOOK_AT_THROTTLE);
-        }
-        return this;
-    }
-
-    private Behavior<Command> onGoOn() {
-        pump();
-        return this;
     }
 
     // ---- reads --------------------------------------------------------------------------------------------------
@@ -451,7 +416,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onRead(Read read) {
         reads.take(read);
         if (!reads.isEmpty()) {
-            pump();
+            // Set before the reads are tried, so that the log reports progress from then on.
+            local.requestsWait = true;
+            handleWaiting();
         }
         return this;
     }
@@ -459,39 +426,39 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     // ---- waiting requests ---------------------------------------------------------------------------------------
 
     /** Handles the waiting writes and reads that can be handled now. */
-    private void pump() {
-        pump(false);
+    private void handleWaiting() {
+        handleWaiting(false);
     }
 
     /** @param ticked whether some time has passed since the last call with true */
-    private void pump(boolean ticked) {
+    private void handleWaiting(boolean ticked) {
         if (stopping) {
-            heir.ifPresent(node -> passOn(node, true));
+            successor.ifPresent(node -> forward(node, true));
             return;
         }
         reads.serveSessions();
         var status = local.status().orElse(null);
         if (status != null && !(writes.isEmpty() && reads.isEmpty())) {
-            pump(status, ticked);
+            handleWaiting(status, ticked);
         }
         local.queuedWrites = writes.count();
-        local.frontWaits = !reads.isEmpty() || !writes.isEmpty() && proposing == null;
+        local.requestsWait = !reads.isEmpty() || !writes.isEmpty() && proposing == null;
         if (!(reads.isEmpty() && writes.isEmpty()) && !timers.isTimerActive(Signal.TICK)) {
-            timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? FrontReads.SESSION_PATIENCE : TICK);
+            timers.startSingleTimer(Signal.TICK, reads.sessionsWait() ? ReadQueue.SESSION_PATIENCE : TICK);
         }
     }
 
-    private void pump(Status status, boolean ticked) {
+    private void handleWaiting(Status status, boolean ticked) {
         boolean isPrimary = status.role() == Status.Role.PRIMARY;
         if (!status.quorumReachable() && !status.membership().voters().isEmpty()) {
-            refuseAll(minority(status));
+            refuseAll(noMajorityMessage(status));
         } else if (isPrimary && !status.transferring()) {
             if (!reads.serveAll()) {
                 renewLease();
             }
-            if (proposing == null && !windowFull && isTurn(status)) {
+            if (proposing == null && mayProposeNext(status)) {
                 if (wiring.replicas().clock().isSure()) {
-                    refuseWhatFindsNoRoom(status);
+                    refuseGrowthIfDiskIsFull(status);
                     propose();
                 } else {
                     // The answers to the lease request also carry the clocks of the other nodes.
@@ -499,7 +466,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 }
             }
         } else if (!isPrimary) {
-            primaryElsewhere(status).or(() -> primaryOfTheOthers(status)).ifPresent(primary -> passOn(primary, ticked));
+            primaryElsewhere(status).or(() -> primaryByTopology(status)).ifPresent(primary -> forward(primary, ticked));
         }
     }
 
@@ -507,14 +474,17 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * Whether the next batch may be proposed. While a batch is not committed, later writes are collected, unless they fill a
      * batch. The cost of a batch hardly depends on its size, so under load fewer and larger batches have a higher throughput.
      */
-    private boolean isTurn(Status status) {
-        return writes.fillBatch() || !writes.isEmpty() && !status.lastIndex().isAfter(status.commitIndex());
+    private boolean mayProposeNext(Status status) {
+        long uncommitted = status.lastIndex().value() - status.commitIndex().value();
+        return uncommitted == 0
+                ? !writes.isEmpty()
+                : writes.fillBatch() && uncommitted < wiring.replication().maxUncommitted();
     }
 
     /**
      * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the primary.
      */
-    private Optional<NodeId> primaryOfTheOthers(Status status) {
+    private Optional<NodeId> primaryByTopology(Status status) {
         return status.membership().contains(wiring.self())
                 ? Optional.empty()
                 : wiring.placements().primaryOf(id).filter(wiring::reaches);
@@ -528,7 +498,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return status.primary().filter(node -> !node.equals(wiring.self()));
     }
 
-    private String minority(Status status) {
+    private String noMajorityMessage(Status status) {
         var voters = status.membership().voters();
         var missing = voters.stream()
                 .filter(node ->
@@ -545,30 +515,29 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void renewLease() {
         if (!leaseWanted) {
             leaseWanted = true;
-            tellLog(new Input.ConfirmLease());
+            local.decide(new Input.ConfirmLease());
         }
     }
 
-    private Behavior<Command> onLogMoved() {
-        windowFull = false;
+    private Behavior<Command> onProgress() {
         var status = local.status();
         resigned = status.isPresent() ? null : resigned;
         status.ifPresent(this::reportIfPrimary);
-        pump();
+        handleWaiting();
         status.ifPresent(this::noteHandOver);
         return this;
     }
 
     private void noteHandOver(Status status) {
-        long since = local.stuckSinceNanos;
+        long since = local.handOverSinceNanos;
         if (since != 0 && primaryElsewhere(status).isPresent()) {
             long waited = local.nowNanos() - since;
             wiring.replicas().handOvers().add(waited);
             wiring.metrics().handedOver(waited);
-            local.stuckSinceNanos = 0;
+            local.handOverSinceNanos = 0;
         } else if (since != 0 && status.role() == Status.Role.PRIMARY && !status.transferring()) {
             // The hand-over has failed.
-            local.stuckSinceNanos = 0;
+            local.handOverSinceNanos = 0;
         }
     }
 
@@ -577,64 +546,45 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             reportedTerm = status.term();
             restartAfter = RESTART_MIN;
             wiring.metrics().elected();
-            wiring.onPrimary().elected(id, status.term().value());
+            wiring.onPrimary().accept(id, status.term());
         }
     }
 
     /** Sends all requests that wait for a primary to that node. */
-    private void passOn(NodeId primary, boolean ticked) {
-        if (!ticked && (writes.hopsOfFirst() >= SWIFT_HOPS || reads.hopsOfFirst() >= SWIFT_HOPS)) {
+    private void forward(NodeId primary, boolean ticked) {
+        if (!ticked && (writes.hopsOfFirst() >= HOPS_WITHOUT_PAUSE || reads.hopsOfFirst() >= HOPS_WITHOUT_PAUSE)) {
             return;
         }
         var entity = wiring.refs().of(id, primary);
-        long now = local.nowNanos();
         // Writes that were sent to the log may come back, and must then stay ahead of the others.
         if (proposing == null) {
-            writes.drain(run -> passOn(run, entity, now));
+            writes.drain(write -> forward(write, entity));
         }
-        reads.drainForPrimary(waiting -> passOn(waiting, entity, now));
+        reads.drainForPrimary(read -> forward(read, entity));
     }
 
-    private void passOn(WriteRun run, ReplicaRefs.Ref to, long now) {
-        if (run.write().hops() >= MAX_HOPS) {
-            run.write().refuse(Reason.NO_PRIMARY, passedOnTooOften());
+    private void forward(Request request, ReplicaRefs.Ref to) {
+        if (request.hops() >= MAX_HOPS) {
+            request.refuse(Reason.NO_PRIMARY, "passed on " + MAX_HOPS + " times without finding the primary of " + id);
         } else {
-            long remainingMillis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(run.deadlineNanos() - now));
-            run.write()
-                    .forwarded(remainingMillis)
-                    .parts(ReplicaWire.MESSAGE_BYTES)
-                    .forEach(to::tell);
+            request.forward(to);
         }
-    }
-
-    private void passOn(FrontReads.Waiting waiting, ReplicaRefs.Ref to, long now) {
-        if (waiting.read().hops() >= MAX_HOPS) {
-            waiting.read().refuse(Reason.NO_PRIMARY, passedOnTooOften());
-        } else {
-            to.tell(waiting.read().forwarded(TimeUnit.NANOSECONDS.toMillis(waiting.deadlineNanos() - now)));
-        }
-    }
-
-    private String passedOnTooOften() {
-        return "passed on " + MAX_HOPS + " times without finding the primary of " + id;
     }
 
     private Behavior<Command> onTick() {
-        // The log may have changed before it knew that this actor waits, so its message may be missing.
-        windowFull = false;
         leaseWanted = false;
         long now = local.nowNanos();
         var message = "partition " + id + " had no primary in time";
         boolean isPrimary = local.isPrimary();
-        writes.expire(now, run -> {
+        writes.expire(now, write -> {
             if (isPrimary) {
-                refuseLate(run.write());
+                refuseLate(write);
             } else {
-                run.write().refuse(Reason.NO_PRIMARY, message);
+                write.refuse(Reason.NO_PRIMARY, message);
             }
         });
         reads.expire(now, message);
-        pump(true);
+        handleWaiting(true);
         return this;
     }
 
@@ -643,11 +593,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private void refuseAll(String message) {
-        writes.drain(run -> run.write().refuse(Reason.NO_QUORUM, message));
+        writes.drain(write -> write.refuse(Reason.NO_QUORUM, message));
         reads.refuseAll(Reason.NO_QUORUM, message);
     }
 
-    // ---- the log's life -----------------------------------------------------------------------------------------
+    // ---- start and end of the log -------------------------------------------------------------------------------
 
     private void startLog() {
         inFlight = new InFlight(wiring.limits().answerBytes(), wiring.replicas().clock()::nanos, wiring.metrics());
@@ -670,9 +620,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             return onEnd();
         }
         withdraw();
-        windowFull = false;
         inFlight.answerAllUnknown("the binlog of " + id + " on " + wiring.self() + " failed");
-        tellThatResigned();
+        announceResignation();
         wiring.metrics().binlogFailed();
         getContext().getLog().warn("The binlog of {} stopped; it is opened again in {}", id, restartAfter);
         timers.startSingleTimer(Signal.RESTART_LOG, restartAfter);
@@ -681,7 +630,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return this;
     }
 
-    /** Ends what this replica may do for requests, and notes whether it was primary. */
+    /** Stops local reads, and remembers the status if this replica was primary. */
     private void withdraw() {
         resigned = local.status().filter(Replica::isPrimary).orElse(resigned);
         local.publish(null);
@@ -691,7 +640,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * Tells the peers that this primary has resigned. This is repeated until the log is back, because a message may be
      * lost.
      */
-    private void tellThatResigned() {
+    private void announceResignation() {
         if (resigned != null) {
             for (var peer : resigned.membership().all()) {
                 if (!peer.equals(wiring.self())) {
@@ -715,7 +664,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private Behavior<Command> onRestartLog() {
-        tellThatResigned();
+        announceResignation();
         startLog();
         return this;
     }
@@ -734,7 +683,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private Behavior<Command> onStop() {
-        isToEnd = true;
+        shardWaits = true;
         if (stopping) {
             return isLogGone ? Behaviors.stopped() : this;
         }
@@ -742,12 +691,12 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private Behavior<Command> beginToStop() {
-        heir = heir();
+        successor = successor();
         stopping = true;
         wiring.replicas().remove(local);
         withdraw();
-        reads.losePatience();
-        pump();
+        reads.letSessionsWaitForPrimary();
+        handleWaiting();
         // A log that failed and was not started again yet is gone already.
         return timers.isTimerActive(Signal.RESTART_LOG) ? onEnd() : stopLogIfDone();
     }
@@ -758,13 +707,13 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      */
     private Behavior<Command> stopLogIfDone() {
         if (stopping && !(retiring && proposing != null)) {
-            getContext().stop(local.log());
+            getContext().stop(local.log);
         }
         return this;
     }
 
     /** The node that gets the requests: the primary, or another node that may know it. */
-    private Optional<NodeId> heir() {
+    private Optional<NodeId> successor() {
         return local.status()
                 .flatMap(this::primaryElsewhere)
                 .or(() -> wiring.placements().nodesFor(id, wiring::reaches).findFirst());
@@ -776,10 +725,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         // The replica may have become primary after it had been told to stop.
         withdraw();
         // This node may still be reachable for seconds, so the others would not miss their primary.
-        tellThatResigned();
+        announceResignation();
         timers.cancelAll();
-        pump();
-        if (!retiring || isToEnd) {
+        handleWaiting();
+        if (!retiring || shardWaits) {
             return Behaviors.stopped();
         }
         timers.startSingleTimer(Signal.IDLE, LINGER);
@@ -793,7 +742,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var message = retiring
                 ? "the replica of " + id + " on " + wiring.self() + " was removed"
                 : "node " + wiring.self() + " is stopping";
-        writes.drain(run -> run.write().refuse(Reason.STOPPING, message));
+        writes.drain(write -> write.refuse(Reason.STOPPING, message));
         reads.refuseAll(Reason.STOPPING, message);
         return this;
     }

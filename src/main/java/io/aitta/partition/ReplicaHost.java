@@ -152,8 +152,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         if (replica == null) {
             remove(id);
         } else {
-            getContext().watchWith(replica.front(), new Stopped(id));
-            replica.front().tell(Replica.Signal.RETIRE);
+            getContext().watchWith(replica.actor(), new Stopped(id));
+            replica.actor().tell(Replica.Signal.RETIRE);
         }
     }
 
@@ -173,7 +173,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private CompletionStage<Void> removal(PartitionId id) {
         return CompletableFuture.runAsync(() -> markAsLeaving(id), blocking)
-                .thenCompose(marked -> wiring.purge().drop(ReplicaLog.persistenceId(wiring.self(), id)))
+                .thenCompose(marked -> wiring.binlogs().drop(ReplicaLog.persistenceId(wiring.self(), id)))
                 .thenRunAsync(() -> wiring.store().drop(id), blocking);
     }
 

@@ -7,8 +7,6 @@ import io.aitta.core.replication.Effect;
 import io.aitta.core.replication.Entry;
 import io.aitta.core.replication.Input;
 import io.aitta.core.replication.LogIndex;
-import io.aitta.core.replication.Membership;
-import io.aitta.core.replication.PeerMessage;
 import io.aitta.core.replication.ReplicaCore;
 import io.aitta.core.replication.Rules;
 import io.aitta.core.replication.Status;
@@ -17,15 +15,16 @@ import io.aitta.core.replication.Term;
 import io.aitta.core.topology.conductor.PartitionReport;
 import io.aitta.core.topology.conductor.StepOrder;
 import io.aitta.journal.BinlogCodec;
-import io.aitta.journal.BinlogReader;
 import io.aitta.journal.BinlogState;
+import io.aitta.journal.Binlogs;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.TypedActorContext;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
@@ -50,17 +49,14 @@ import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
 final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEvent, BinlogState> {
     sealed interface Command {}
 
-    /** A message of another node's replica of the same partition. */
-    record Deliver(NodeId from, PeerMessage message) implements Command {}
-
     /** Whether the node can be reached may have changed: the {@link io.aitta.partition.peer.NodeDirectory} tells. */
     record Reachability(NodeId node) implements Command {}
 
     /** An input that only the core handles. */
     record Decide(Input input) implements Command {}
 
-    /** A batch of the parent, answered with {@link Replica.Signal#TAKEN} or {@link Replica.Returned}. */
-    record Propose(byte[] batch, List<WriteRun> writes) implements Command {}
+    /** A batch of the parent, answered with {@link Replica.Signal#BATCH_APPENDED} or {@link Replica.Returned}. */
+    record Propose(byte[] batch, List<Replica.Write> writes) implements Command {}
 
     /** Asks for a report on the group; empty unless this is its primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> answer) implements Command {}
@@ -68,22 +64,18 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** An order. The answer is the reason for declining it, or empty when it has begun. */
     record Perform(StepOrder order, CompletableFuture<Optional<Declined>> answer) implements Command {}
 
-    private enum WakeUp implements Command {
-        INSTANCE
-    }
-
     /** The entries that the store lacks were read from the journal, so the replica can begin. */
-    private record Begin(List<BinlogReader.Row> rows) implements Command {}
+    private record Begin(List<Binlogs.Row> rows) implements Command {}
 
-    /** Whether the replica founds its group or joins it. */
-    private record Placed(Input input) implements Command {}
+    private record ReadFailed(LogIndex from, Throwable cause) implements Command {}
 
-    private record ReadFailed(String what, Throwable cause) implements Command {}
+    private record EntriesRead(Effect.ReadLog request, List<Binlogs.Row> rows) implements Command {}
 
-    private record EntriesRead(Effect.ReadLog request, List<BinlogReader.Row> rows) implements Command {}
-
-    /** A copy of another replica's store was fetched, or not. */
+    /** A fetch of another replica's store has ended. {@code copy} is empty if it failed. */
     record Fetched(ActorRef<SnapshotFetch.Command> by, Optional<SnapshotFetch.Copy> copy) implements Command {}
+
+    /** Sent by the timer. */
+    private static final Decide WAKE_UP = new Decide(new Input.WakeUp());
 
     private final ActorContext<Command> context;
     private final TimerScheduler<Command> timers;
@@ -97,8 +89,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** Null until the binlog was replayed. */
     private ReplicaCore core;
 
-    /** Whether the core knows if the replica founds or joins its group. It gets no other input before. */
-    private boolean placed;
+    /**
+     * Tells the core whether the replica founds its group or joins it. The core gets no other input before. Null when it has this
+     * one, which is recognized by its identity.
+     */
+    private Decide founding;
 
     private long timerAt = Long.MAX_VALUE;
     /** The bytes of the batch that the core is asked to put into the log. */
@@ -132,8 +127,17 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         this.wiring = wiring;
         this.local = local;
         this.inFlight = inFlight;
-        this.parent = local.front();
+        this.parent = local.actor();
         this.copy = new StoreCopy(context, wiring, local);
+    }
+
+    /**
+     * Turns off the publishing of events, for which Pekko's Java API has no switch. Nobody subscribes to them, and each would wake
+     * a thread of another dispatcher.
+     */
+    @Override
+    public Behavior<Command> apply(TypedActorContext<Command> actor) {
+        return (Behavior<Command>) createEventSourcedBehavior().withEventPublishing(false);
     }
 
     @Override
@@ -152,8 +156,13 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             if (core == null) {
                 return beforeBegin(state, command);
             }
-            if (!placed) {
-                return beforePlaced(state, command);
+            if (founding != null) {
+                if (command != founding) {
+                    return Effect().stash();
+                }
+                var step = core.decide(founding.input(), local.nowNanos());
+                founding = null;
+                return carryOut(step, state, true, () -> {});
             }
             if (command instanceof Propose propose) {
                 inFlight.propose(propose.writes());
@@ -162,9 +171,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             }
             if (command instanceof EntriesRead read) {
                 var entries = state.entriesOf(
-                        decode(read.rows()),
-                        read.request().from(),
-                        read.request().to());
+                        read.rows(), read.request().from(), read.request().to());
                 return decide(new Input.LogRead(read.request().peer(), entries), state);
             }
             if (command instanceof Fetched fetched) {
@@ -183,10 +190,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     private Input inputOf(Command command) {
-        if (command instanceof Deliver deliver) {
-            return new Input.Receive(deliver.from(), deliver.message());
-        }
         if (command instanceof Decide decide) {
+            // Only the timer sends this very object.
+            timerAt = decide == WAKE_UP ? Long.MAX_VALUE : timerAt;
             return decide.input();
         }
         if (command instanceof Reachability change) {
@@ -195,12 +201,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                     ? new Input.PeerReachable(change.node())
                     : new Input.PeerUnreachable(change.node());
         }
-        if (command instanceof WakeUp) {
-            timerAt = Long.MAX_VALUE;
-            return new Input.WakeUp();
-        }
         if (command instanceof ReadFailed failed) {
-            context.getLog().warn("Reading the binlog of {} {} failed", id, failed.what(), failed.cause());
+            context.getLog().warn("Reading the binlog of {} from entry {} failed", id, failed.from(), failed.cause());
             return new Input.WakeUp();
         }
         throw new IllegalArgumentException("no input: " + command);
@@ -221,22 +223,25 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** Reads entries that the store has not applied. Those before the last checkpoint are not in memory yet. */
     private void onRecovered(BinlogState state) {
         var log = state.durable().log();
-        var first = LogIndex.max(new LogIndex(local.reached()), log.base()).next();
+        var first = LogIndex.max(new LogIndex(local.appliedIndex()), log.base()).next();
         if (log.isResident(first) || first.isAfter(log.lastIndex())) {
             context.getSelf().tell(new Begin(List.of()));
         } else {
-            context.pipeToSelf(
-                    wiring.binlogs()
-                            .read(persistenceId().id(), state.rowOf(first), state.sequenceNumber(), Long.MAX_VALUE),
-                    (rows, failure) ->
-                            failure == null ? new Begin(rows) : new ReadFailed("from entry " + first, failure));
+            readLog(first, Long.MAX_VALUE, state, Begin::new);
         }
+    }
+
+    private void readLog(LogIndex from, long maxBytes, BinlogState state, Function<List<Binlogs.Row>, Command> then) {
+        context.pipeToSelf(
+                wiring.binlogs().read(persistenceId().id(), state.rowOf(from), state.sequenceNumber(), maxBytes),
+                (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(from, failure));
     }
 
     private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> beforeBegin(
             BinlogState state, Command command) {
         if (command instanceof ReadFailed failed) {
-            throw new IllegalStateException("the binlog of " + id + " cannot be read " + failed.what(), failed.cause());
+            throw new IllegalStateException(
+                    "the binlog of " + id + " cannot be read from entry " + failed.from(), failed.cause());
         }
         if (!(command instanceof Begin begin)) {
             return Effect().stash();
@@ -247,20 +252,24 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (!begin.rows().isEmpty()) {
             durable.log()
                     .fill(state.entriesOf(
-                            decode(begin.rows()),
+                            begin.rows(),
                             LogIndex.max(applied, durable.log().base()).next(),
                             durable.log().lastIndex()));
         }
         core = new ReplicaCore(wiring.replication(), wiring.self(), durable, wiring.jitter(), Rules.RAFT);
         var membership = BinlogCodec.decode(mark.getMembership());
         var step = core.start(local.nowNanos(), applied, new Term(mark.getAppliedTerm()), membership);
+        if (!step.events().isEmpty()) {
+            // The store has a full copy that the binlog does not know. If forcing it has failed, and only this log was
+            // started again, the copy is not on disk yet.
+            wiring.store().flush();
+        }
         var founders = wiring.placements().foundersOf(id, wiring.self());
-        context.getSelf()
-                .tell(new Placed(
-                        founders.isPresent()
-                                ? new Input.Found(founders.get())
-                                : new Input.Join(wiring.placements().termOf(id))));
-        tellOfUnreachable(knownPeers(state));
+        founding = new Decide(
+                founders.isPresent()
+                        ? new Input.Found(founders.get())
+                        : new Input.Join(wiring.placements().termOf(id)));
+        context.getSelf().tell(founding);
         context.getLog()
                 .info(
                         "Replica {} begins in term {} with a log {}..{}, applied up to {}",
@@ -270,25 +279,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         durable.log().lastIndex(),
                         applied);
         return carryOut(step, state, false, () -> {});
-    }
-
-    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> beforePlaced(
-            BinlogState state, Command command) {
-        if (!(command instanceof Placed whence)) {
-            return Effect().stash();
-        }
-        placed = true;
-        return carryOut(core.decide(whence.input(), local.nowNanos()), state, true, () -> {});
-    }
-
-    private List<NodeId> knownPeers(BinlogState state) {
-        var members = state.durable().membership().all();
-        return members.isEmpty()
-                ? wiring.placements()
-                        .foundersOf(id, wiring.self())
-                        .map(Membership::all)
-                        .orElse(List.of())
-                : members;
     }
 
     // ---- steps --------------------------------------------------------------------------------------------------
@@ -302,7 +292,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> carryOut(
             Step step, BinlogState state, boolean unstash, Runnable after) {
         step.before().forEach(effect -> perform(effect, state));
-        tellOfNewPrimary();
+        publishNewPrimary();
         send(step.early());
         if (step.events().isEmpty()) {
             finish(step, state);
@@ -325,7 +315,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     private void send(List<Step.Outgoing> messages) {
-        withdrawRights();
+        revokeLease();
         for (var outgoing : messages) {
             wiring.mail().tell(new PeerMail.Post(id, outgoing.to(), outgoing.message()));
         }
@@ -337,20 +327,20 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         } else if (effect instanceof Effect.Accepted accepted) {
             int writes = inFlight.accepted(accepted.index(), accepted.term());
             if (writes > 0) {
-                local.writesOrdered.add(writes);
+                wiring.replicas().writesOrdered.add(writes);
                 wiring.metrics().ordered(writes, proposedBytes);
-                parent.tell(Replica.Signal.TAKEN);
+                parent.tell(Replica.Signal.BATCH_APPENDED);
             }
         } else if (effect instanceof Effect.Declined declined) {
             onDeclined(declined);
         } else if (effect instanceof Effect.ReadLog read) {
-            readLog(read, state);
+            readLog(read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
             copy.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {
             var index = copy.install();
             inFlight.skippedTo(index);
-            local.moved();
+            local.notifyProgress();
             wiring.metrics().copied();
             context.getLog().info("Replica {} took over a full copy up to {}", id, index);
         } else if (effect instanceof Effect.DiscardSnapshot) {
@@ -358,7 +348,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         } else if (effect instanceof Effect.VoteLost lost) {
             context.getLog()
                     .error(
-                            "The disk of replica {} was put back to an earlier state: its log ends at {}, but it has"
+                            "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
                                     + " acknowledged entries up to {}. It does not vote until it has a full copy.",
                             id,
                             lost.lastIndex(),
@@ -382,13 +372,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             var entry = state.durable().log().entry(index);
             local.applying = index.value();
             inFlight.applying(index);
-            var displaced = inFlight.applied(index, entry.term(), applyToStore(entry, state));
+            inFlight.applied(index, entry.term(), applyToStore(entry, state));
             local.applied(entry);
-            if (!displaced.isEmpty()) {
-                parent.tell(new Replica.Displaced(displaced));
-            }
         }
-        local.moved();
+        local.notifyProgress();
     }
 
     /** Applies an entry. Every term begins with an entry without data, so the store's mark always has the group. */
@@ -403,10 +390,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /** Ends the lease for local readers before a message is sent that may make another replica primary. */
-    private void withdrawRights() {
+    private void revokeLease() {
         var published = local.status().orElse(null);
         if (published != null && published.serving() && !core.isServing()) {
-            local.publish(published.withoutRights());
+            local.publish(published.withoutLease());
         }
     }
 
@@ -414,12 +401,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
      * Publishes a new primary immediately, so that waiting requests are forwarded before its first entry is on disk here. If
      * this replica is the new primary, its parent must know first, because it has to tell the others if the binlog fails now.
      */
-    private void tellOfNewPrimary() {
+    private void publishNewPrimary() {
         var published = local.status().orElse(null);
         var primary = core.knownPrimary();
         if (published != null && primary.isPresent() && !primary.equals(published.primary())) {
             local.publish(core.status(local.nowNanos()));
-            parent.tell(Replica.Signal.LOG_MOVED);
+            parent.tell(Replica.Signal.LOG_PROGRESSED);
         }
     }
 
@@ -428,21 +415,21 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var before = local.status().orElse(null);
         var now = core.status(local.nowNanos());
         if (now.transferring() && (before == null || !before.transferring())) {
-            local.stuckSinceNanos = local.nowNanos();
+            local.handOverSinceNanos = local.nowNanos();
         }
         local.leasedSinceNanos = now.leasedSinceNanos(wiring.replication().leaseNanos());
-        local.learnerLag = local.slowedFor().map(core::lagOf).orElse(OptionalLong.empty());
         local.publish(now);
-        if (local.frontWaits || before == null || changes(before, now)) {
-            parent.tell(Replica.Signal.LOG_MOVED);
+        local.slowedFor().ifPresent(learner -> local.throttle.look(core.lagOf(learner), local.nowNanos()));
+        if (local.requestsWait || before == null || changes(before, now)) {
+            parent.tell(Replica.Signal.LOG_PROGRESSED);
         }
         if (before == null || !before.membership().equals(now.membership())) {
-            tellOfUnreachable(now.membership().all());
+            reportUnreachable(now.membership().all());
         }
-        arm();
+        scheduleWakeUp();
     }
 
-    private void tellOfUnreachable(List<NodeId> peers) {
+    private void reportUnreachable(List<NodeId> peers) {
         for (var peer : peers) {
             if (!peer.equals(wiring.self()) && !wiring.directory().isReachable(peer)) {
                 context.getSelf().tell(new Reachability(peer));
@@ -460,12 +447,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /** Sets the single timer, if the core waits for a time. A timer that fires early costs less than many changes. */
-    private void arm() {
+    private void scheduleWakeUp() {
         long at = core.wakeAtNanos();
         if (at < timerAt) {
             timerAt = at;
             long delay = Math.max(1_000_000, at - local.nowNanos());
-            timers.startSingleTimer(WakeUp.INSTANCE, WakeUp.INSTANCE, Duration.ofNanos(delay));
+            timers.startSingleTimer(WAKE_UP, Duration.ofNanos(delay));
         }
     }
 
@@ -494,7 +481,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             return Effect().none();
         }
         if (order instanceof StepOrder.SlowDown slowDown) {
-            parent.tell(new Replica.SlowDown(slowDown.learner()));
+            local.throttle.wanted(slowDown.learner(), status, local.nowNanos());
             perform.answer().complete(Optional.empty());
             return Effect().none();
         }
@@ -528,23 +515,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         throw new IllegalArgumentException("no input: " + order);
     }
 
-    // ---- replicas that lag behind -------------------------------------------------------------------------------
-
-    private void readLog(Effect.ReadLog read, BinlogState state) {
-        context.pipeToSelf(
-                wiring.binlogs()
-                        .read(persistenceId().id(), state.rowOf(read.from()), state.sequenceNumber(), read.maxBytes()),
-                (rows, failure) -> failure == null
-                        ? new EntriesRead(read, rows)
-                        : new ReadFailed("from entry " + read.from() + " for " + read.peer(), failure));
-    }
-
-    private static List<BinlogEvent> decode(List<BinlogReader.Row> rows) {
-        return rows.stream()
-                .map(row -> BinlogCodec.decodeEvent((byte[]) row.event()))
-                .toList();
-    }
-
     // ---- checkpoints --------------------------------------------------------------------------------------------
 
     @Override
@@ -556,7 +526,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private void purge(BinlogState state) {
         long to = state.purgeableTo();
         if (to > 0) {
-            wiring.purge().purge(persistenceId().id(), to).whenComplete((done, failure) -> {
+            wiring.binlogs().purge(persistenceId().id(), to).whenComplete((done, failure) -> {
                 if (failure != null) {
                     context.getSystem().log().warn("Purging the binlog of {} up to row {} failed", id, to, failure);
                 }

@@ -23,8 +23,9 @@ import org.apache.pekko.serialization.SerializerWithStringManifest;
 
 /**
  * Serializes requests to replicas, and their answers, for transport between nodes. Fields follow each other: numbers as
- * varints, byte strings with their length first. The manifest names the kind of message and the version of its layout, so a
- * changed layout needs a new manifest. Bound in application.conf.
+ * varints, byte strings with their length first. Of a deadline, the remaining time is sent, because nodes have different clocks.
+ * The manifest names the kind of message and the version of its layout, so a changed layout needs a new manifest. Bound in
+ * application.conf.
  */
 public final class ReplicaWire extends SerializerWithStringManifest {
     /** Messages that this serializer encodes. */
@@ -39,12 +40,9 @@ public final class ReplicaWire extends SerializerWithStringManifest {
     /** Sent with every message, so it must never change. */
     private static final int IDENTIFIER = 74_002;
 
-    private static final String WRITE = "w1";
-    private static final String READ = "r2";
-    private static final String WRITTEN = "d1";
-    /** The same with the duration of each stage, for slow writes only. */
-    private static final String WRITTEN_SLOWLY = "d2";
-
+    private static final String WRITE = "w2";
+    private static final String READ = "r3";
+    private static final String WRITTEN = "d3";
     private static final String ORDERED = "o1";
     private static final String VALUES = "v2";
     private static final String REFUSED = "n1";
@@ -75,8 +73,8 @@ public final class ReplicaWire extends SerializerWithStringManifest {
             return WRITE;
         } else if (message instanceof Replica.Read) {
             return READ;
-        } else if (message instanceof Replica.Written written) {
-            return written.stages() == null ? WRITTEN : WRITTEN_SLOWLY;
+        } else if (message instanceof Replica.Written) {
+            return WRITTEN;
         } else if (message instanceof Replica.Ordered) {
             return ORDERED;
         } else if (message instanceof Replica.ReadValues) {
@@ -151,27 +149,27 @@ public final class ReplicaWire extends SerializerWithStringManifest {
             out.writeUInt64NoTag(write.group());
             out.writeUInt32NoTag(write.first());
             out.writeBoolNoTag(write.fast());
-            out.writeSInt64NoTag(write.remainingMillis());
+            out.writeSInt64NoTag(write.deadlineNanos() - System.nanoTime());
             write(write.replyTo(), out);
             out.writeUInt32NoTag(write.hops());
             write(write.operations(), out);
         } else if (message instanceof Replica.Read read) {
             write(read.level(), out);
-            out.writeSInt64NoTag(read.remainingMillis());
+            out.writeSInt64NoTag(read.deadlineNanos() - System.nanoTime());
             write(read.replyTo(), out);
             out.writeUInt64NoTag(read.correlation());
             out.writeUInt32NoTag(read.hops());
             writeMessages(read.gets(), out);
         } else if (message instanceof Replica.Written written) {
-            if (written.stages() != null) {
-                write(written.stages(), out);
-            }
             out.writeUInt64NoTag(written.index());
             out.writeUInt32NoTag(written.outcomes().size());
             for (var run : written.outcomes()) {
                 out.writeUInt64NoTag(run.group());
                 out.writeUInt32NoTag(run.first());
                 write(run.outcomes(), out);
+            }
+            if (written.stages() != null) {
+                write(written.stages(), out);
             }
         } else if (message instanceof Replica.Ordered ordered) {
             out.writeUInt64NoTag(ordered.index());
@@ -241,27 +239,35 @@ public final class ReplicaWire extends SerializerWithStringManifest {
 
     /** The components of the messages are in the order in which they are sent, and Java evaluates arguments in this order. */
     private Object read(CodedInputStream in, String manifest) throws IOException {
+        long now = System.nanoTime();
         return switch (manifest) {
             case WRITE ->
                 new Replica.Write(
                         in.readUInt64(),
                         in.readUInt32(),
                         in.readBool(),
-                        in.readSInt64(),
+                        now,
+                        now + in.readSInt64(),
                         readRef(in),
                         in.readUInt32(),
                         readBytes(in));
             case READ ->
                 new Replica.Read(
                         readLevel(in),
-                        in.readSInt64(),
+                        now,
+                        now + in.readSInt64(),
                         readRef(in),
                         in.readUInt64(),
                         in.readUInt32(),
                         readAll(in, one -> GetOperation.parser().parseFrom(one.readByteBuffer())));
-            case WRITTEN -> readWritten(in, null);
-            case WRITTEN_SLOWLY ->
-                readWritten(in, new Stages(in.readUInt64(), in.readUInt64(), in.readUInt64(), in.readUInt64()));
+            case WRITTEN ->
+                new Replica.Written(
+                        in.readUInt64(),
+                        readAll(in, one -> new Replica.Outcomes(one.readUInt64(), one.readUInt32(), readBytes(one))),
+                        // Only slow writes have the duration of each stage.
+                        in.isAtEnd()
+                                ? null
+                                : new Stages(in.readUInt64(), in.readUInt64(), in.readUInt64(), in.readUInt64()));
             case ORDERED -> new Replica.Ordered(in.readUInt64(), readRanges(in));
             case VALUES ->
                 new Replica.ReadValues(
@@ -271,13 +277,6 @@ public final class ReplicaWire extends SerializerWithStringManifest {
             case UNKNOWN -> new Replica.OutcomesUnknown(in.readString(), readRanges(in));
             default -> throw new JournalFormatException("unknown kind of message: '" + manifest + "'");
         };
-    }
-
-    private static Replica.Written readWritten(CodedInputStream in, Stages stages) throws IOException {
-        return new Replica.Written(
-                in.readUInt64(),
-                readAll(in, one -> new Replica.Outcomes(one.readUInt64(), one.readUInt32(), readBytes(one))),
-                stages);
     }
 
     private static ReadLevel readLevel(CodedInputStream in) throws IOException {

@@ -4,16 +4,19 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Jitter;
 import io.aitta.core.replication.ReplicationConfig;
-import io.aitta.journal.BinlogPurge;
-import io.aitta.journal.BinlogReader;
+import io.aitta.core.replication.Term;
+import io.aitta.journal.Binlogs;
 import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.Store;
+import java.util.function.BiConsumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * The node's services that its replicas use.
  *
+ * @param onPrimary called for every term in which a replica of this node became primary with a majority
  * @param jitter random numbers for election delays
  */
 public record ReplicaWiring(
@@ -22,14 +25,14 @@ public record ReplicaWiring(
         ReplicaLimits limits,
         CopyLimits copies,
         Store store,
-        BinlogReader binlogs,
-        BinlogPurge purge,
+        Binlogs binlogs,
         LocalReplicas replicas,
         NodeDirectory directory,
+        NodeCalls calls,
         Placements placements,
         ReplicaRefs refs,
         ActorRef<PeerMail.Command> mail,
-        PrimaryListener onPrimary,
+        BiConsumer<PartitionId, Term> onPrimary,
         Jitter jitter,
         ReplicaMetrics metrics) {
     /** The dispatcher for replicas and for everything else that a write passes. */
@@ -41,12 +44,6 @@ public record ReplicaWiring(
     /** Whether this is another node, and can be reached. */
     boolean reaches(NodeId node) {
         return !node.equals(self) && directory.isReachable(node);
-    }
-
-    /** Called for every term in which a replica of this node became primary with a majority. */
-    @FunctionalInterface
-    public interface PrimaryListener {
-        void elected(PartitionId partition, long term);
     }
 
     /**

@@ -1,14 +1,14 @@
 package io.aitta.partition;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
-import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.proto.record.v1.ReplicaMark;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.StoreException;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.ThreadLocalRandom;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
@@ -32,13 +32,10 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
 
     sealed interface Command {}
 
-    private record Arrived(SnapshotServer.Reply reply) implements Command {}
+    /** @param reply empty: no answer came */
+    private record Arrived(Optional<SnapshotServer.Reply> reply) implements Command {}
 
     private enum Next implements Command {
-        INSTANCE
-    }
-
-    private enum Again implements Command {
         INSTANCE
     }
 
@@ -47,27 +44,24 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
 
     private final PartitionId id;
     private final NodeId source;
-    private final NodeDirectory directory;
+    private final NodeCalls calls;
     private final LocalReplica local;
     private final CopyLimits limits;
     private final ActorRef<ReplicaLog.Command> log;
-    private final ActorRef<SnapshotServer.Reply> replies;
     private final TimerScheduler<Command> timers;
     private final ReplicaStore.Staging staging;
-    private long copy;
+    /** The number of this copy at the source. */
+    private final long copy = ThreadLocalRandom.current().nextLong();
+
     private byte[] afterRow;
     private int tries;
     private long bytes;
 
     static Behavior<Command> create(
-            NodeId source,
-            LocalReplica local,
-            NodeDirectory directory,
-            CopyLimits limits,
-            ActorRef<ReplicaLog.Command> log) {
+            NodeId source, LocalReplica local, NodeCalls calls, CopyLimits limits, ActorRef<ReplicaLog.Command> log) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             try {
-                return new SnapshotFetch(context, timers, source, local, directory, limits, log);
+                return new SnapshotFetch(context, timers, source, local, calls, limits, log);
             } catch (RuntimeException notBegun) {
                 // Nobody watches this actor yet, so it must release the limit itself.
                 limits.endFetch();
@@ -81,18 +75,17 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
             TimerScheduler<Command> timers,
             NodeId source,
             LocalReplica local,
-            NodeDirectory directory,
+            NodeCalls calls,
             CopyLimits limits,
             ActorRef<ReplicaLog.Command> log) {
         super(context);
         this.id = local.id();
         this.source = source;
-        this.directory = directory;
+        this.calls = calls;
         this.local = local;
         this.limits = limits;
         this.log = log;
         this.timers = timers;
-        this.replies = context.messageAdapter(SnapshotServer.Reply.class, Arrived::new);
         this.staging = local.store().stage();
         pull();
     }
@@ -101,91 +94,72 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Arrived.class, this::onArrived)
-                .onMessage(Next.class, next -> onNext())
-                .onMessage(Again.class, again -> onAgain())
+                .onMessage(Next.class, next -> pull())
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
 
-    private void pull() {
-        tell(new SnapshotServer.Pull(id.toString(), copy, afterRow, replies));
-        timers.startSingleTimer(Again.INSTANCE, PATIENCE);
-    }
-
-    private void tell(SnapshotServer.Command message) {
-        directory
-                .<SnapshotServer.Command>residentOn(
-                        source, SnapshotServer.NAME, getContext().getSystem())
-                .ifPresent(server -> server.tell(message));
-    }
-
-    private Behavior<Command> onNext() {
-        pull();
+    private Behavior<Command> pull() {
+        var reply = calls.<SnapshotServer.Reply>ask(
+                source, SnapshotServer.NAME, PATIENCE, replyTo -> new SnapshotServer.Pull(id, copy, afterRow, replyTo));
+        getContext().pipeToSelf(reply, (found, failure) -> new Arrived(found));
         return this;
     }
 
-    private Behavior<Command> onAgain() {
+    private Behavior<Command> pullAgain() {
         tries++;
-        if (!directory.isReachable(source)) {
-            return giveUp("it cannot be reached");
-        }
-        if (tries >= MAX_TRIES) {
+        if (tries == MAX_TRIES) {
             return giveUp("no answer to " + tries + " requests");
         }
-        pull();
+        if (calls.isReachable(source)) {
+            return pull();
+        }
+        if (tries > 1) {
+            return giveUp("it cannot be reached");
+        }
+        // Often a connection is back after a moment, and otherwise all that was fetched would be lost.
+        timers.startSingleTimer(Next.INSTANCE, PATIENCE);
         return this;
     }
 
     private Behavior<Command> onArrived(Arrived arrived) {
-        if (arrived.reply() instanceof SnapshotServer.NotNow notNow) {
+        if (arrived.reply().isEmpty()) {
+            return pullAgain();
+        }
+        if (arrived.reply().get() instanceof SnapshotServer.NotNow notNow) {
             return giveUp(notNow.reason());
         }
-        var chunk = (SnapshotServer.Chunk) arrived.reply();
-        if (copy != 0 && chunk.copy() != copy) {
-            // This answers an earlier request that was considered lost.
-            return this;
-        }
+        var chunk = (SnapshotServer.Chunk) arrived.reply().get();
+        var rows = chunk.rows();
         try {
-            var rows = new ReplicaStore.Chunk(chunk.rows(), chunk.lastRow(), chunk.last(), chunk.checksum());
-            // If a chunk arrives twice, its rows are written twice, which changes nothing.
             staging.write(rows);
-            copy = chunk.copy();
-            tries = 0;
-            bytes += chunk.rows().length;
-            local.copying = new LocalReplica.Copying(bytes, Math.max(bytes, chunk.totalBytes()));
-            if (chunk.last()) {
-                getContext().getLog().info("Fetched a full copy of {} from {}: {} bytes", id, source, bytes);
-                log.tell(new ReplicaLog.Fetched(
-                        getContext().getSelf(), Optional.of(new Copy(staging, ReplicaMark.parseFrom(chunk.mark())))));
-                return Behaviors.stopped();
-            }
-            afterRow = chunk.lastRow();
-            pullInTurn(chunk.rows().length);
-            return this;
-        } catch (IllegalArgumentException | InvalidProtocolBufferException damaged) {
+        } catch (IllegalArgumentException damaged) {
             getContext().getLog().warn("A damaged chunk of {} came from {}: {}", id, source, damaged.getMessage());
-            return onAgain();
+            return pullAgain();
         } catch (StoreException failed) {
             return giveUp("it could not be written here: " + failed.getMessage());
         }
-    }
-
-    private void pullInTurn(int cameBytes) {
-        long wait = limits.fetching.nanosAfter(cameBytes, local.nowNanos());
-        if (wait > 0) {
-            timers.cancel(Again.INSTANCE);
-            timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(wait));
-        } else {
-            pull();
+        tries = 0;
+        bytes += rows.rows().length;
+        local.copying = new LocalReplica.Copying(bytes, Math.max(bytes, chunk.totalBytes()));
+        if (rows.isLast()) {
+            getContext().getLog().info("Fetched a full copy of {} from {}: {} bytes", id, source, bytes);
+            log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.of(new Copy(staging, chunk.mark()))));
+            return Behaviors.stopped();
         }
+        afterRow = rows.lastRow();
+        long wait = limits.fetching.nanosAfter(rows.rows().length, local.nowNanos());
+        if (wait > 0) {
+            timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(wait));
+            return this;
+        }
+        return pull();
     }
 
     private Behavior<Command> onPostStop() {
         local.copying = null;
         limits.endFetch();
-        if (copy != 0) {
-            tell(new SnapshotServer.GiveUp(copy));
-        }
+        calls.tell(source, SnapshotServer.NAME, new SnapshotServer.GiveUp(copy));
         return this;
     }
 

@@ -3,11 +3,13 @@ package io.aitta.partition;
 import io.aitta.config.CborMessage;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
+import io.aitta.proto.record.v1.ReplicaMark;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.StoreException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
@@ -20,7 +22,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Sends full copies of this node's replicas to other nodes. The receiver requests one chunk at a time, which provides
  * back-pressure, and {@link CopyLimits} limits the bandwidth. A copy is closed when no more chunks are requested for a while.
- * Runs on the dispatcher of the replicas, because it reads the store.
+ * Runs on the dispatcher for bulk work, because it reads the store.
  */
 public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
@@ -32,10 +34,10 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     public sealed interface Command {}
 
     /**
-     * @param copy number of the copy, from the last {@link Chunk}; 0: begin a new copy
-     * @param afterRow last row of the last {@link Chunk}; null: start with the first row
+     * @param copy number of the copy, which the receiver has chosen
+     * @param afterRow last row of the last {@link Chunk}; null: begin the copy
      */
-    record Pull(String partition, long copy, byte[] afterRow, ActorRef<Reply> replyTo)
+    record Pull(PartitionId partition, long copy, byte[] afterRow, ActorRef<Reply> replyTo)
             implements Command, CborMessage {}
 
     /** The receiver needs the copy no more. If this is lost, the copy is closed after a while. */
@@ -44,30 +46,26 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     private record CloseIdle() implements Command {}
 
     /** A chunk may be sent now. */
-    private record Send(Chunk chunk, ActorRef<Reply> to) implements Command {}
+    private record Send(long copy, Chunk chunk) implements Command {}
 
     sealed interface Reply extends CborMessage {}
 
-    /**
-     * @param mark serialized {@code ReplicaMark} of the copy
-     * @param totalBytes approximate size of the full copy
-     */
-    record Chunk(long copy, byte[] mark, byte[] rows, byte[] lastRow, boolean last, int checksum, long totalBytes)
-            implements Reply {}
+    /** @param totalBytes approximate size of the full copy */
+    record Chunk(ReplicaMark mark, ReplicaStore.Chunk rows, long totalBytes) implements Reply {}
 
     /** No copy is possible now. The receiver should try again later, perhaps with another node. */
     record NotNow(String reason) implements Reply {}
 
     private static final class Open {
-        final ActorRef<Reply> receiver;
-        final ReplicaStore.Snapshot snapshot;
+        final ReplicaStore.View snapshot;
         final long totalBytes;
         long usedNanos;
+        /** Where the receiver waits for the next chunk. */
+        ActorRef<Reply> receiver;
 
-        Open(ActorRef<Reply> receiver, ReplicaStore store, long nowMillis) {
-            this.receiver = receiver;
+        Open(ReplicaStore store, long nowMillis) {
             this.totalBytes = store.estimate(KeySpan.ALL, nowMillis).bytes();
-            this.snapshot = store.snapshot();
+            this.snapshot = store.view();
         }
     }
 
@@ -75,8 +73,6 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     private final CopyLimits limits;
     private final TimerScheduler<Command> timers;
     private final Map<Long, Open> open = new HashMap<>();
-    /** Starts at a different number in each process, so that copies of an earlier one are not mistaken for new ones. */
-    private long lastCopy;
 
     public static Behavior<Command> create(LocalReplicas replicas, CopyLimits limits) {
         return Behaviors.setup(
@@ -88,7 +84,6 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         super(context);
         this.replicas = replicas;
         this.limits = limits;
-        this.lastCopy = replicas.clock().nanos() | 1;
         this.timers = timers;
         timers.startTimerWithFixedDelay(new CloseIdle(), IDLE_LIMIT.dividedBy(3));
     }
@@ -105,76 +100,60 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private Behavior<Command> onPull(Pull pull) {
-        // A receiver without the first chunk does not know the number of its copy yet.
-        long copy = pull.copy() != 0 ? pull.copy() : copyFor(pull.replyTo());
-        if (timers.isTimerActive(copy)) {
-            // The chunk was requested again before it was sent.
-            return this;
-        }
         try {
-            var reply = answer(pull, copy);
-            if (reply instanceof Chunk chunk) {
-                inTurn(chunk, pull.replyTo());
+            var refusal = open.containsKey(pull.copy()) ? Optional.<String>empty() : begin(pull);
+            if (refusal.isPresent()) {
+                pull.replyTo().tell(new NotNow(refusal.get()));
             } else {
-                pull.replyTo().tell(reply);
+                send(pull, open.get(pull.copy()));
             }
         } catch (StoreException e) {
             getContext().getLog().warn("Copying {} failed", pull.partition(), e);
-            close(copy != 0 ? copy : copyFor(pull.replyTo()));
+            close(pull.copy());
             pull.replyTo().tell(new NotNow("the store failed: " + e.getMessage()));
         }
         return this;
     }
 
-    private void inTurn(Chunk chunk, ActorRef<Reply> to) {
-        long wait =
-                limits.sending.nanosBefore(chunk.rows().length, replicas.clock().nanos());
+    /** @return why no copy can be begun; empty if it was */
+    private Optional<String> begin(Pull pull) {
+        var replica = replicas.get(pull.partition());
+        if (pull.afterRow() != null) {
+            return Optional.of("the copy was closed");
+        }
+        if (replica == null) {
+            return Optional.of("there is no replica of " + pull.partition() + " here");
+        }
+        if (open.size() >= limits.copiesAtOnce()) {
+            return Optional.of(limits.copiesAtOnce() + " copies are being made already (aitta.replica.copies-at-once)");
+        }
+        open.put(pull.copy(), new Open(replica.store(), replicas.clock().millis()));
+        return Optional.empty();
+    }
+
+    private void send(Pull pull, Open copy) {
+        copy.usedNanos = replicas.clock().nanos();
+        copy.receiver = pull.replyTo();
+        if (timers.isTimerActive(pull.copy())) {
+            // The chunk was requested again before it was sent.
+            return;
+        }
+        var rows = copy.snapshot.next(pull.afterRow(), CHUNK_BYTES);
+        var chunk = new Chunk(copy.snapshot.mark(), rows, copy.totalBytes);
+        long wait = limits.sending.nanosBefore(rows.rows().length, copy.usedNanos);
         if (wait > 0) {
-            timers.startSingleTimer(chunk.copy(), new Send(chunk, to), Duration.ofNanos(wait));
+            timers.startSingleTimer(pull.copy(), new Send(pull.copy(), chunk), Duration.ofNanos(wait));
         } else {
-            to.tell(chunk);
+            copy.receiver.tell(chunk);
         }
     }
 
     private Behavior<Command> onSend(Send send) {
-        send.to().tell(send.chunk());
+        var copy = open.get(send.copy());
+        if (copy != null) {
+            copy.receiver.tell(send.chunk());
+        }
         return this;
-    }
-
-    /** The number of the open copy for this receiver; 0 if there is none. */
-    private long copyFor(ActorRef<Reply> receiver) {
-        return open.entrySet().stream()
-                .filter(entry -> entry.getValue().receiver.equals(receiver))
-                .mapToLong(Map.Entry::getKey)
-                .findFirst()
-                .orElse(0);
-    }
-
-    /** @param known number of the copy; 0: begin a new one */
-    private Reply answer(Pull pull, long known) {
-        long copy = known;
-        if (copy == 0) {
-            var replica = replicas.get(PartitionId.parse(pull.partition()));
-            if (replica == null) {
-                return new NotNow("there is no replica of " + pull.partition() + " here");
-            }
-            if (open.size() >= limits.copiesAtOnce()) {
-                return new NotNow(
-                        limits.copiesAtOnce() + " copies are being made already (aitta.replica.copies-at-once)");
-            }
-            copy = ++lastCopy;
-            open.put(
-                    copy,
-                    new Open(pull.replyTo(), replica.store(), replicas.clock().millis()));
-        }
-        var found = open.get(copy);
-        if (found == null) {
-            return new NotNow("copy " + copy + " was closed");
-        }
-        found.usedNanos = replicas.clock().nanos();
-        var chunk = found.snapshot.next(pull.afterRow(), CHUNK_BYTES);
-        var mark = found.snapshot.mark().toByteArray();
-        return new Chunk(copy, mark, chunk.rows(), chunk.lastRow(), chunk.isLast(), chunk.checksum(), found.totalBytes);
     }
 
     private void close(long copy) {

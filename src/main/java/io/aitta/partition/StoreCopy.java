@@ -5,7 +5,7 @@ import io.aitta.core.replication.Input;
 import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Term;
 import io.aitta.journal.BinlogCodec;
-import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.partition.peer.NodeCalls;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -16,7 +16,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  */
 final class StoreCopy {
     private final ActorContext<ReplicaLog.Command> context;
-    private final NodeDirectory directory;
+    private final NodeCalls calls;
     private final CopyLimits limits;
     private final LocalReplica local;
     private SnapshotFetch.Copy copy;
@@ -25,7 +25,7 @@ final class StoreCopy {
 
     StoreCopy(ActorContext<ReplicaLog.Command> context, ReplicaWiring wiring, LocalReplica local) {
         this.context = context;
-        this.directory = wiring.directory();
+        this.calls = wiring.calls();
         this.limits = wiring.copies();
         this.local = local;
     }
@@ -45,7 +45,7 @@ final class StoreCopy {
         }
         if (limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
-            fetch = context.spawnAnonymous(SnapshotFetch.create(from, local, directory, limits, context.getSelf()));
+            fetch = context.spawnAnonymous(SnapshotFetch.create(from, local, calls, limits, context.getSelf()));
             // The core is told when the fetch ends, even if it fails.
             context.watchWith(fetch, new ReplicaLog.Fetched(fetch, Optional.empty()));
         }

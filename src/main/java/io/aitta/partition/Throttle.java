@@ -12,8 +12,8 @@ import java.util.OptionalLong;
  * pressure while the lag does not shrink, and reduces it when the lag is gone. A batch is delayed by at most {@link #MAX_GAP},
  * and waiting writes are processed within about a second.
  *
- * <p>It ends {@link #LASTS} after the last request for it, when the term ends, or when the node is no longer a learner. Used by
- * one actor. All times are on one monotonic clock.
+ * <p>It ends {@link #LASTS} after the last request for it, when the term ends, or when the node is no longer a learner. All times
+ * are on one monotonic clock. Thread-safe.
  */
 final class Throttle {
     static final Duration LASTS = Duration.ofSeconds(3);
@@ -29,7 +29,7 @@ final class Throttle {
     /** The learner's lag should shrink by this factor between two looks. It then catches up in about ten seconds. */
     private static final double PROGRESS = 0.995;
 
-    private Optional<NodeId> learner = Optional.empty();
+    private volatile Optional<NodeId> learner = Optional.empty();
     private Term term = Term.ZERO;
     private long endsAtNanos;
     private long lookAtNanos;
@@ -40,7 +40,7 @@ final class Throttle {
     private long nextBatchAtNanos;
 
     /** Begins or extends the throttling. Does nothing unless this replica is primary and the node is its learner. */
-    void wanted(NodeId node, Status status, long nowNanos) {
+    synchronized void wanted(NodeId node, Status status, long nowNanos) {
         if (status.role() != Status.Role.PRIMARY || !status.membership().isLearner(node)) {
             return;
         }
@@ -57,6 +57,10 @@ final class Throttle {
 
     /** The learner for which writes are slowed down now. */
     Optional<NodeId> learner(Optional<Status> status, long nowNanos) {
+        return learner.isEmpty() ? learner : learnerOf(status, nowNanos);
+    }
+
+    private synchronized Optional<NodeId> learnerOf(Optional<Status> status, long nowNanos) {
         boolean goesOn = learner.isPresent()
                 && nowNanos - endsAtNanos < 0
                 && status.filter(now -> now.role() == Status.Role.PRIMARY
@@ -73,7 +77,7 @@ final class Throttle {
      * @param lag number of entries that the learner lacks; empty if it is not known, for example while the learner fetches a full
      *     copy
      */
-    void look(OptionalLong lag, long nowNanos) {
+    synchronized void look(OptionalLong lag, long nowNanos) {
         if (learner.isEmpty() || nowNanos - lookAtNanos < 0) {
             return;
         }
@@ -87,12 +91,12 @@ final class Throttle {
     }
 
     /** The earliest time for the next batch. */
-    long nextBatchAtNanos(long nowNanos) {
+    synchronized long nextBatchAtNanos(long nowNanos) {
         return learner.isEmpty() ? nowNanos : nextBatchAtNanos;
     }
 
     /** The maximum number of operations in the next batch, at least 1. */
-    int mostOperations(int waiting, int fitting) {
+    synchronized int mostOperations(int waiting, int fitting) {
         if (learner.isEmpty()) {
             return fitting;
         }
@@ -101,7 +105,7 @@ final class Throttle {
         return Math.min(fitting, Math.max(least, (int) (fitting * (1 - pressure))));
     }
 
-    void batchWent(long nowNanos) {
+    synchronized void batchWent(long nowNanos) {
         nextBatchAtNanos = nowNanos + (long) (pressure * MAX_GAP.toNanos());
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.partition;
 
 import io.aitta.core.kv.Batches;
+import io.aitta.partition.Replica.Write;
 import io.aitta.partition.ReplicaWiring.ReplicaLimits;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -9,7 +10,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * Writes that wait for a replica, in the order of their arrival. Limited by the number and the bytes of operations: if a run fits
+ * Writes that wait for a replica, in the order of their arrival. Limited by the number and the bytes of operations: if a write fits
  * only in part, its first operations are accepted. Used by one actor.
  */
 final class WriteQueue {
@@ -17,7 +18,7 @@ final class WriteQueue {
     private static final int SEPARATOR_BYTES = Batches.overheadBytes(1) - Batches.overheadBytes(0);
 
     private final ReplicaLimits limits;
-    private final ArrayDeque<WriteRun> runs = new ArrayDeque<>();
+    private final ArrayDeque<Write> writes = new ArrayDeque<>();
     private int count;
     private long bytes;
 
@@ -26,13 +27,13 @@ final class WriteQueue {
     }
 
     boolean isEmpty() {
-        return runs.isEmpty();
+        return writes.isEmpty();
     }
 
-    /** How often the first run was passed on; 0 if there is none. */
+    /** How often the first write was passed on; 0 if there is none. */
     int hopsOfFirst() {
-        var first = runs.peekFirst();
-        return first == null ? 0 : first.write().hops();
+        var first = writes.peekFirst();
+        return first == null ? 0 : first.hops();
     }
 
     /** Whether enough operations wait to fill a batch. */
@@ -51,29 +52,29 @@ final class WriteQueue {
     }
 
     /** @return the number of operations, from the first on, for which there was room */
-    int offer(WriteRun run) {
-        int room = Math.min(run.count(), limits.queuedWrites() - count);
+    int offer(Write write) {
+        int room = Math.min(write.count(), limits.queuedWrites() - count);
         int fitting = 0;
         long more = 0;
-        while (fitting < room && bytes + more + run.operations().get(fitting).length <= limits.queuedWriteBytes()) {
-            more += run.operations().get(fitting).length;
+        while (fitting < room && bytes + more + write.operations().get(fitting).length <= limits.queuedWriteBytes()) {
+            more += write.operations().get(fitting).length;
             fitting++;
         }
         if (fitting > 0) {
-            runs.addLast(run.part(0, fitting));
+            writes.addLast(write.part(0, fitting));
             count += fitting;
             bytes += more;
         }
-        return Math.max(0, fitting);
+        return fitting;
     }
 
     /** Puts writes back at the front. The limits do not apply to them. */
-    void putBack(List<WriteRun> taken) {
+    void putBack(List<Write> taken) {
         for (int i = taken.size() - 1; i >= 0; i--) {
-            var run = taken.get(i);
-            runs.addFirst(run);
-            count += run.count();
-            bytes += run.bytes();
+            var write = taken.get(i);
+            writes.addFirst(write);
+            count += write.count();
+            bytes += write.bytes();
         }
     }
 
@@ -82,22 +83,22 @@ final class WriteQueue {
      * deadline.
      *
      * @param mostOperations at least 1
-     * @param late receives the runs whose deadline has passed, which are removed too
+     * @param late receives the writes whose deadline has passed, which are removed too
      */
-    List<WriteRun> takeBatch(int mostOperations, long nowNanos, Consumer<WriteRun> late) {
-        var batch = new ArrayList<WriteRun>();
+    List<Write> takeBatch(int mostOperations, long nowNanos, Consumer<Write> late) {
+        var batch = new ArrayList<Write>();
         int taken = 0;
         long takenBytes = 0;
         boolean full = false;
-        while (!full && !runs.isEmpty()) {
-            var run = removeFirst();
-            if (run.isLate(nowNanos)) {
-                late.accept(run);
+        while (!full && !writes.isEmpty()) {
+            var write = removeFirst();
+            if (write.isLate(nowNanos)) {
+                late.accept(write);
                 continue;
             }
             int fitting = 0;
-            while (!full && fitting < run.count()) {
-                int size = run.operations().get(fitting).length + SEPARATOR_BYTES;
+            while (!full && fitting < write.count()) {
+                int size = write.operations().get(fitting).length + SEPARATOR_BYTES;
                 full = taken == mostOperations || taken > 0 && takenBytes + size > limits.batchBytes();
                 if (!full) {
                     fitting++;
@@ -106,44 +107,44 @@ final class WriteQueue {
                 }
             }
             if (fitting > 0) {
-                batch.add(run.part(0, fitting));
+                batch.add(write.part(0, fitting));
             }
             if (full) {
-                putBack(List.of(run.part(fitting, run.count())));
+                putBack(List.of(write.part(fitting, write.count())));
             }
         }
         return batch;
     }
 
     /** Removes the writes whose deadline has passed. */
-    void expire(long nowNanos, Consumer<WriteRun> late) {
-        runs.removeIf(run -> {
-            boolean isLate = run.isLate(nowNanos);
+    void expire(long nowNanos, Consumer<Write> late) {
+        writes.removeIf(write -> {
+            boolean isLate = write.isLate(nowNanos);
             if (isLate) {
-                forget(run);
-                late.accept(run);
+                forget(write);
+                late.accept(write);
             }
             return isLate;
         });
     }
 
     /** Removes operations of a kind. The others stay in their order. */
-    void takeOut(Predicate<byte[]> kind, Consumer<WriteRun> to) {
-        var waiting = new ArrayList<>(runs);
-        drain(run -> {});
-        var staying = new ArrayList<WriteRun>();
-        for (var run : waiting) {
+    void takeOut(Predicate<byte[]> kind, Consumer<Write> to) {
+        var waiting = new ArrayList<>(writes);
+        drain(write -> {});
+        var staying = new ArrayList<Write>();
+        for (var write : waiting) {
             int from = 0;
-            while (from < run.count()) {
-                boolean goes = kind.test(run.operations().get(from));
+            while (from < write.count()) {
+                boolean goes = kind.test(write.operations().get(from));
                 int end = from + 1;
-                while (end < run.count() && kind.test(run.operations().get(end)) == goes) {
+                while (end < write.count() && kind.test(write.operations().get(end)) == goes) {
                     end++;
                 }
                 if (goes) {
-                    to.accept(run.part(from, end));
+                    to.accept(write.part(from, end));
                 } else {
-                    staying.add(run.part(from, end));
+                    staying.add(write.part(from, end));
                 }
                 from = end;
             }
@@ -151,20 +152,20 @@ final class WriteQueue {
         putBack(staying);
     }
 
-    void drain(Consumer<WriteRun> to) {
-        while (!runs.isEmpty()) {
+    void drain(Consumer<Write> to) {
+        while (!writes.isEmpty()) {
             to.accept(removeFirst());
         }
     }
 
-    private WriteRun removeFirst() {
-        var run = runs.removeFirst();
-        forget(run);
-        return run;
+    private Write removeFirst() {
+        var write = writes.removeFirst();
+        forget(write);
+        return write;
     }
 
-    private void forget(WriteRun run) {
-        count -= run.count();
-        bytes -= run.bytes();
+    private void forget(Write write) {
+        count -= write.count();
+        bytes -= write.bytes();
     }
 }

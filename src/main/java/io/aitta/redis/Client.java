@@ -14,7 +14,7 @@ import java.util.Map;
 final class Client {
     static final String DEFAULT_TABLE = "default";
 
-    /** A key whose version is remembered. */
+    /** A key that the client watches with WATCH. */
     record Watched(PartitionId partition, ByteString key) {}
 
     final long id;
@@ -31,7 +31,7 @@ final class Client {
     String table = DEFAULT_TABLE;
     /** Null: not known yet. */
     Caller caller;
-    /** The level of its reads. */
+    /** The consistency of the client's reads. */
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
     boolean followsRedirects;
@@ -42,7 +42,7 @@ final class Client {
     private List<Request> queued;
 
     private int queuedBytes;
-    private boolean isSpoiled;
+    private boolean hasFailed;
     private final Map<Watched, Long> watched = new LinkedHashMap<>();
 
     Client(long id, String address, String localAddress) {
@@ -60,35 +60,40 @@ final class Client {
     void beginTransaction() {
         queued = new ArrayList<>();
         queuedBytes = 0;
-        isSpoiled = false;
+        hasFailed = false;
     }
 
     /** @throws RedisException if the queued commands exceed {@link Sizes#BATCH} bytes */
     void queue(Request request) {
-        if (isSpoiled) {
+        if (hasFailed) {
             return;
         }
-        if (request.byteCount() > Sizes.BATCH - queuedBytes) {
+        if (request.byteCount > Sizes.BATCH - queuedBytes) {
             throw RedisException.tooLarge("the transaction", Sizes.BATCH);
         }
         queued.add(request);
-        queuedBytes += request.byteCount();
+        queuedBytes += request.byteCount;
     }
 
     /** Discards the queued commands because one command was refused. EXEC will then fail. */
-    void spoilTransaction() {
-        isSpoiled = true;
+    void failTransaction() {
+        hasFailed = true;
         queued.clear();
     }
 
-    boolean isSpoiled() {
-        return isSpoiled;
+    boolean hasTransactionFailed() {
+        return hasFailed;
     }
 
     int queuedCommands() {
         // CLIENT LIST may read this on another connection while the transaction ends.
         var commands = queued;
         return commands == null ? -1 : commands.size();
+    }
+
+    /** Whether a queued command may change the client's table or caller. Only commands without keys do. */
+    boolean hasQueuedOptions() {
+        return queued.stream().anyMatch(request -> request.command.keys() == Command.Keys.NONE);
     }
 
     /** Ends the transaction and forgets watched keys. */
@@ -99,7 +104,7 @@ final class Client {
         return commands;
     }
 
-    /** Remembers the version of a key. If the key is watched already, the first version stays. */
+    /** Watches a key, and remembers its version. If the key is watched already, the first version stays. */
     void watch(Watched key, long version) {
         watched.putIfAbsent(key, version);
     }

@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** The clients that are connected to this node's Redis port. Thread-safe; names and other properties of a client may be a little old. */
 final class Clients {
-    private final int most;
+    private final int limit;
     private final long sinceMillis = System.currentTimeMillis();
     private final AtomicLong lastId = new AtomicLong();
     private final AtomicLong commands = new AtomicLong();
@@ -17,18 +17,18 @@ final class Clients {
     /** Null until {@link #allGone()} is called. */
     private volatile CompletableFuture<Void> allGone;
 
-    /** @param most the maximum number of connected clients */
-    Clients(int most) {
-        this.most = most;
+    /** @param limit the maximum number of connected clients */
+    Clients(int limit) {
+        this.limit = limit;
     }
 
-    int most() {
-        return most;
+    int limit() {
+        return limit;
     }
 
     /** Only the thread that accepts connections may call this. */
     boolean hasRoom() {
-        return connected.size() < most;
+        return connected.size() < limit;
     }
 
     Client connect(String address, String localAddress) {

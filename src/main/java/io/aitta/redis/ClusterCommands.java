@@ -21,10 +21,12 @@ final class ClusterCommands {
         String subcommand = request.word(1);
         if (subcommand.equals("KEYSLOT")) {
             ServerCommands.requireSize(request, 3);
-            return Plan.answered(Reply.integer(KeyHash.slotOf(request.raw(2))));
+            return Reply.integer(KeyHash.slotOf(request.raw(2)));
         }
-        var view = new ClusterView(request.services.node().topology().current(), request.client.table);
-        String self = request.services.node().self().value();
+        var services = request.services;
+        var view = new ClusterView(
+                services.node().topology().current(), services.routing().now(), request.client.table);
+        String self = services.node().self().value();
         Reply reply =
                 switch (subcommand) {
                     case "SLOTS" ->
@@ -42,7 +44,7 @@ final class ClusterCommands {
                 };
         ServerCommands.requireSize(request, 2);
         request.client.followsRedirects |= OF_ROUTERS.contains(subcommand);
-        return Plan.answered(reply);
+        return reply;
     }
 
     private static List<Object> slots(Range range) {

@@ -1,16 +1,13 @@
 package io.aitta.redis;
 
 import io.aitta.core.hash.KeyHash;
+import io.aitta.gateway.RoutingTable;
 import io.aitta.proto.v1.Node;
-import io.aitta.proto.v1.Partition;
-import io.aitta.proto.v1.Replica;
-import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Topology;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -36,7 +33,8 @@ final class ClusterView {
     private final List<Member> members = new ArrayList<>();
     private final List<Range> ranges = new ArrayList<>();
 
-    ClusterView(Topology topology, String table) {
+    /** @param table if there is no such table, the cluster has no slots */
+    ClusterView(Topology topology, RoutingTable routing, String table) {
         Map<String, Member> byId = new HashMap<>();
         for (Node node : topology.getNodesList()) {
             member(node).ifPresent(member -> {
@@ -44,14 +42,17 @@ final class ClusterView {
                 byId.put(node.getId(), member);
             });
         }
-        var partitions = topology.getPartitionsList().stream()
-                .filter(partition -> partition.getTable().equals(table))
-                .sorted(Comparator.comparingInt(Partition::getPartition))
-                .toList();
-        for (Partition partition : partitions) {
-            int first = KeyHash.firstSlotOf(partition.getPartition(), partitions.size());
-            int last = KeyHash.firstSlotOf(partition.getPartition() + 1, partitions.size()) - 1;
-            primaryOf(partition).map(byId::get).ifPresent(master -> add(new Range(first, last, master)));
+        if (!routing.hasTable(table)) {
+            return;
+        }
+        var routes = routing.table(table);
+        int partitions = routes.partitions();
+        for (int partition = 0; partition < partitions; partition++) {
+            Member master = byId.get(routes.primaryOf(partition));
+            if (master != null) {
+                int next = KeyHash.firstSlotOf(partition + 1, partitions);
+                add(new Range(KeyHash.firstSlotOf(partition, partitions), next - 1, master));
+            }
         }
     }
 
@@ -76,13 +77,6 @@ final class ClusterView {
         String host = endpoint.substring(0, colon).replaceAll("[\\[\\]]", "");
         return Optional.of(
                 new Member(node.getId(), nameOf(node.getId()), host, Integer.parseInt(endpoint.substring(colon + 1))));
-    }
-
-    static Optional<String> primaryOf(Partition partition) {
-        return partition.getReplicasList().stream()
-                .filter(replica -> replica.getRole() == Role.PRIMARY)
-                .map(Replica::getNode)
-                .findFirst();
     }
 
     static String nameOf(String nodeId) {

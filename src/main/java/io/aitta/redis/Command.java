@@ -19,7 +19,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         /** None. Such a command authenticates the client, or resets or closes the connection. */
         OPEN,
         /** Any valid token. */
-        SEE,
+        ANY_TOKEN,
         READ,
         WRITE
     }

@@ -74,41 +74,41 @@ final class CommandTable {
         add("hkeys", 2, Right.READ, Keys.ONE, HashCommands::names);
         add("hlen", 2, Right.READ, Keys.ONE, HashCommands::length);
         add("hmget", -3, Right.READ, Keys.ONE, HashCommands::getMany);
-        add("hmset", -4, Right.WRITE, Keys.ONE, request -> HashCommands.set(request, true));
+        add("hmset", -4, Right.WRITE, Keys.ONE, request -> HashCommands.set(request, false, true));
         add("hrandfield", -2, Right.READ, Keys.ONE, HashCommands::random);
         add("hscan", -3, Right.READ, Keys.ONE, HashCommands::scan);
-        add("hset", -4, Right.WRITE, Keys.ONE, request -> HashCommands.set(request, false));
-        add("hsetnx", 4, Right.WRITE, Keys.ONE, HashCommands::setIfMissing);
+        add("hset", -4, Right.WRITE, Keys.ONE, request -> HashCommands.set(request, false, false));
+        add("hsetnx", 4, Right.WRITE, Keys.ONE, request -> HashCommands.set(request, true, false));
         add("hstrlen", 3, Right.READ, Keys.ONE, HashCommands::valueLength);
         add("hvals", 2, Right.READ, Keys.ONE, HashCommands::values);
 
         // Transactions.
-        add("discard", 1, Right.SEE, Keys.NONE, TransactionCommands::discard);
-        add("exec", 1, Right.SEE, Keys.NONE, TransactionCommands::execute);
-        add("multi", 1, Right.SEE, Keys.NONE, TransactionCommands::begin);
-        add("unwatch", 1, Right.SEE, Keys.NONE, TransactionCommands::unwatch);
+        add("discard", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::discard);
+        add("exec", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::execute);
+        add("multi", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::begin);
+        add("unwatch", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::unwatch);
         addAlone("watch", -2, Right.READ, Keys.ALL, TransactionCommands::watch);
 
         // Connection.
-        add("asking", 1, Right.SEE, Keys.NONE, request -> Plan.answered(Reply.OK));
+        add("asking", 1, Right.ANY_TOKEN, Keys.NONE, request -> Reply.OK);
         add("auth", -2, Right.OPEN, Keys.NONE, ConnectionCommands::authenticate);
-        add("client", -2, Right.SEE, Keys.NONE, ConnectionCommands::client);
-        add("echo", 2, Right.SEE, Keys.NONE, request -> Plan.answered(Reply.bulk(request.bytes(1))));
+        add("client", -2, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::client);
+        add("echo", 2, Right.ANY_TOKEN, Keys.NONE, request -> Reply.bulk(request.bytes(1)));
         add("hello", -1, Right.OPEN, Keys.NONE, ConnectionCommands::hello);
-        add("ping", -1, Right.SEE, Keys.NONE, ConnectionCommands::ping);
+        add("ping", -1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::ping);
         add("quit", -1, Right.OPEN, Keys.NONE, ConnectionCommands::quit);
-        add("readonly", 1, Right.SEE, Keys.NONE, ConnectionCommands::readOnly);
-        add("readwrite", 1, Right.SEE, Keys.NONE, ConnectionCommands::readWrite);
+        addAlone("readonly", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readOnly);
+        add("readwrite", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readWrite);
         add("reset", 1, Right.OPEN, Keys.NONE, ConnectionCommands::reset);
-        add("select", 2, Right.SEE, Keys.NONE, ConnectionCommands::select);
+        add("select", 2, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::select);
 
         // Server.
-        add("cluster", -2, Right.SEE, Keys.NONE, ClusterCommands::cluster);
-        add("command", -1, Right.SEE, Keys.NONE, request -> ServerCommands.command(request, this));
-        add("config", -2, Right.SEE, Keys.NONE, ServerCommands::config);
-        addAlone("info", -1, Right.SEE, Keys.NONE, ServerCommands::info);
-        add("time", 1, Right.SEE, Keys.NONE, ServerCommands::time);
-        addAlone("wait", 3, Right.SEE, Keys.NONE, ServerCommands::waitForReplicas);
+        add("cluster", -2, Right.ANY_TOKEN, Keys.NONE, ClusterCommands::cluster);
+        add("command", -1, Right.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
+        add("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
+        addAlone("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
+        add("time", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::time);
+        addAlone("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);
     }
 
     Optional<Command> find(String name) {

@@ -28,7 +28,7 @@ final class ConnectionCommands {
                     + " Are you sure your configuration is correct?");
         }
         authenticate(request, hasUser ? request.text(1) : DEFAULT_USER, request.text(request.size() - 1));
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     private static void authenticate(Request request, String userAndTable, String token) {
@@ -85,15 +85,15 @@ final class ConnectionCommands {
         }
         client.protocol = protocol;
         client.name = name == null ? client.name : name;
-        var told = new LinkedHashMap<String, Object>();
-        told.put("server", "aitta");
-        told.put("version", ServerCommands.REDIS_VERSION);
-        told.put("proto", protocol);
-        told.put("id", client.id);
-        told.put("mode", "standalone");
-        told.put("role", "master");
-        told.put("modules", List.of());
-        return Plan.answered(Reply.of(told));
+        var properties = new LinkedHashMap<String, Object>();
+        properties.put("server", "aitta");
+        properties.put("version", ServerCommands.REDIS_VERSION);
+        properties.put("proto", protocol);
+        properties.put("id", client.id);
+        properties.put("mode", "standalone");
+        properties.put("role", "master");
+        properties.put("modules", List.of());
+        return Reply.of(properties);
     }
 
     // ---- options ----------------------------------------------------------------------------------------------------
@@ -109,7 +109,7 @@ final class ConnectionCommands {
             table = Client.DEFAULT_TABLE;
         }
         choose(request, table);
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     private static void choose(Request request, String table) {
@@ -124,30 +124,30 @@ final class ConnectionCommands {
         if (request.size() > 2) {
             throw request.command.wrongArity();
         }
-        return Plan.answered(request.size() == 1 ? Reply.status("PONG") : Reply.bulk(request.bytes(1)));
+        return request.size() == 1 ? Reply.status("PONG") : Reply.bulk(request.bytes(1));
     }
 
     static Plan quit(Request request) {
         request.client.isClosing = true;
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     static Plan reset(Request request) {
         request.client.reset();
         request.services.permissions().greet(request.client);
-        return Plan.answered(Reply.status("RESET"));
+        return Reply.status("RESET");
     }
 
     /** Lets any replica answer the reads that follow, even if it lags behind. */
     static Plan readOnly(Request request) {
         request.client.readLevel = ReadLevel.EVENTUAL;
         request.client.followsRedirects = true;
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     static Plan readWrite(Request request) {
         request.client.readLevel = ReadLevel.STRONG;
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     // ---- CLIENT -----------------------------------------------------------------------------------------------------
@@ -162,21 +162,21 @@ final class ConnectionCommands {
             default -> {}
         }
         return switch (subcommand) {
-            case "ID" -> Plan.answered(Reply.integer(client.id));
-            case "GETNAME" -> Plan.answered(client.name.isEmpty() ? Reply.NIL : Reply.bulk(client.name));
+            case "ID" -> Reply.integer(client.id);
+            case "GETNAME" -> client.name.isEmpty() ? Reply.NIL : Reply.bulk(client.name);
             case "SETNAME" -> {
                 client.name = name(request, 2);
-                yield Plan.answered(Reply.OK);
+                yield Reply.OK;
             }
             case "SETINFO" -> setInfo(request);
-            case "INFO" -> Plan.answered(text(line(client) + "\n"));
+            case "INFO" -> text(line(client) + "\n");
             case "LIST" -> list(request);
             // These options have no effect: Aitta evicts no keys and does not record when keys are read.
             case "NO-EVICT", "NO-TOUCH" -> {
                 if (!request.word(2).equals("ON") && !request.word(2).equals("OFF")) {
                     throw RedisException.syntax();
                 }
-                yield Plan.answered(Reply.OK);
+                yield Reply.OK;
             }
             default -> throw ServerCommands.unknownSubcommand(request);
         };
@@ -206,16 +206,16 @@ final class ConnectionCommands {
             case "LIB-VER" -> request.client.libraryVersion = value;
             default -> throw new RedisException("ERR Unrecognized option '" + request.text(2) + "'");
         }
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     /** Lists all clients. Only administrators may see them. */
     private static Plan list(Request request) {
         ServerCommands.requireSize(request, 2);
         request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.ADMIN));
-        return Plan.answered(text(request.services.clients().all().stream()
+        return text(request.services.clients().all().stream()
                 .map(ConnectionCommands::line)
-                .collect(Collectors.joining("\n", "", "\n"))));
+                .collect(Collectors.joining("\n", "", "\n")));
     }
 
     private static Reply text(String lines) {

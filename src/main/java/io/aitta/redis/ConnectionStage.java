@@ -32,7 +32,7 @@ import org.apache.pekko.util.ByteString;
  */
 final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>> {
     private static final String ROOM = "room";
-    private static final String STRANGER = "stranger";
+    private static final String AUTHENTICATION = "authentication";
     /** Replies are written in messages of about this size. */
     private static final int MESSAGE_BYTES = 64 << 10;
     /** Pause before asking again whether the node has room for another request. */
@@ -78,7 +78,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         /** Commands whose replies are not written, in their order. */
         private final ArrayDeque<CommandRun> runs = new ArrayDeque<>();
 
-        /** Does work on the connection's thread, and then all that it makes possible. */
+        /** Runs a task on the connection's thread, and then continues with the commands that it has unblocked. */
         private final AsyncCallback<Runnable> later = createAsyncCallback(work -> {
             work.run();
             goOn();
@@ -87,13 +87,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         /** A command that was read but must wait; null if there is none. */
         private Request next;
 
-        /** Whether the last pass reached a limit before it had read all received commands. */
+        /** Whether the last pass ended before it had read all received commands. */
         private boolean isStalled;
-        /** Whether {@link #next} waits until all commands before it are answered. */
+        /** Whether {@link #next} waits until the replies to all commands before it are written. */
         private boolean isWaiting;
 
         private long heldBytes;
-        private int unanswered;
         /** Whether a command is running that must not overlap with others. */
         private boolean isAlone;
 
@@ -122,7 +121,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         @Override
         public void preStart() {
             pull(in);
-            scheduleOnce(STRANGER, services.node().strangersTimeout());
+            scheduleOnce(AUTHENTICATION, services.node().authenticationTimeout());
         }
 
         @Override
@@ -138,20 +137,20 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         @Override
         public void onTimer(Object key) {
-            if (key != STRANGER) {
+            if (key != AUTHENTICATION) {
                 goOn();
             } else if (client.caller == null) {
                 completeStage();
             }
         }
 
-        /** Does all that can be done now. */
+        /** Reads commands, starts their steps and writes replies, as far as this is possible now. */
         private void goOn() {
             do {
                 readCommands();
                 beginSteps();
                 writeReplies();
-            } while (isStalled && hasRoom() || isWaiting && unanswered == 0);
+            } while (!isAlone && (isStalled && hasRoom() || isWaiting && runs.isEmpty()));
             if (!isClosed(in) && !hasBeenPulled(in) && hasRoom() && next == null && !client.isClosing) {
                 pull(in);
             }
@@ -170,13 +169,13 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             isStalled = false;
             isWaiting = false;
             try {
-                for (int begun = 0; !isAlone && !client.isClosing; begun++) {
-                    if (!hasRoom() || begun == COMMANDS_AT_ONCE) {
+                for (int begun = 0; !client.isClosing; begun++) {
+                    if (isAlone || !hasRoom() || begun == COMMANDS_AT_ONCE) {
                         isStalled = true;
                         return;
                     }
                     if (next == null) {
-                        reader.strangerIs(client.caller == null);
+                        reader.setAuthenticated(client.caller != null);
                         var arguments = reader.next();
                         if (arguments.isEmpty()) {
                             return;
@@ -192,18 +191,22 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 }
             } catch (ProtocolException garbage) {
                 var run = new CommandRun(null, client.protocol, 0);
-                run.reply = to -> to.error("ERR " + garbage.getMessage());
+                run.reply = Reply.error("ERR " + garbage.getMessage());
                 runs.add(run);
                 client.isClosing = true;
             }
         }
 
         private boolean mayBegin(Request request) {
-            isWaiting = dispatch.isAlone(request) && unanswered > 0;
+            boolean alone = dispatch.isAlone(request);
+            // The replies of these commands can be large, and heldBytes does not count them. So each one is written
+            // before the next one is made.
+            isWaiting = alone && !runs.isEmpty();
             if (isWaiting) {
                 return false;
             }
-            if (admission.tryEnter(request.byteCount())) {
+            if (admission.tryEnter(request.byteCount)) {
+                isAlone = alone;
                 return true;
             }
             scheduleOnce(ROOM, PAUSE);
@@ -222,10 +225,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 refusal = refused;
             }
             // The command itself may have changed the protocol version, which then applies to its reply.
-            var run = new CommandRun(facts, client.protocol, request.byteCount());
+            var run = new CommandRun(facts, client.protocol, request.byteCount);
             runs.add(run);
             heldBytes += run.heldBytes;
-            unanswered++;
             if (refusal == null) {
                 begin(run, plan);
             } else {
@@ -234,8 +236,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         }
 
         private void begin(CommandRun run, Plan plan) {
-            if (plan instanceof Plan.Answered answered) {
-                answer(run, answered.reply());
+            if (plan instanceof Reply reply) {
+                answer(run, reply);
             } else if (plan instanceof Plan.Keyed keyed) {
                 begin(run, keyed);
             } else if (plan instanceof Plan.Alone alone) {
@@ -260,12 +262,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         }
 
         private void begin(CommandRun run, Plan.Alone plan) {
-            isAlone = true;
             try {
                 plan.work()
                         .get()
                         .whenComplete((reply, failure) -> later.invoke(() -> {
-                            isAlone = false;
                             if (failure == null) {
                                 answer(run, reply);
                             } else {
@@ -273,7 +273,6 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                             }
                         }));
             } catch (RuntimeException refused) {
-                isAlone = false;
                 fail(run, refused);
             }
         }
@@ -306,9 +305,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         /** Returns false if the step is a read for a command whose reply is too large already. */
         private boolean mayRun(Step step) {
-            int most = services.limits().responseBytes();
-            if (step.isRead() && step.run.outcomeBytes > most) {
-                step.problem = Request.replyTooLarge(most, "ask for fewer keys");
+            int limit = services.limits().responseBytes();
+            if (step.isRead() && step.run.outcomeBytes > limit) {
+                step.problem = Request.replyTooLarge(limit, "ask for fewer keys");
             }
             return step.problem == null;
         }
@@ -344,19 +343,19 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private void answer(CommandRun run, Reply reply) {
             answered(run, reply);
-            dispatch.done(run);
+            dispatch.recorder.done(run.facts);
         }
 
         private void fail(CommandRun run, Throwable failure) {
             var error = RedisException.of(failure);
-            answered(run, to -> to.error(error.getMessage()));
-            dispatch.failed(run, error.problem());
+            answered(run, Reply.error(error.getMessage()));
+            dispatch.recorder.failed(run.facts, error.problem());
         }
 
         private void answered(CommandRun run, Reply reply) {
             run.reply = reply;
             run.plan = null;
-            unanswered--;
+            isAlone = false;
             admission.leave(run.bytes);
         }
 

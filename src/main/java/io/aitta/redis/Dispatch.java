@@ -1,9 +1,8 @@
 package io.aitta.redis;
 
 import io.aitta.core.hash.KeyHash;
-import io.aitta.gateway.CallBook;
 import io.aitta.gateway.CallFacts;
-import io.aitta.gateway.Problem;
+import io.aitta.gateway.CallRecorder;
 import io.aitta.metrics.RequestMetrics;
 import io.aitta.metrics.RequestMetrics.Kind;
 import io.aitta.partition.PartitionAccess.ReadLevel;
@@ -24,19 +23,19 @@ final class Dispatch {
 
     private final CommandTable commands;
     private final Services services;
-    private final CallBook book;
+    final CallRecorder recorder;
     private final Map<String, RequestMetrics.Operation> operations = new HashMap<>();
 
-    Dispatch(CommandTable commands, Services services, CallBook book) {
+    Dispatch(CommandTable commands, Services services, CallRecorder recorder) {
         this.commands = commands;
         this.services = services;
-        this.book = book;
+        this.recorder = recorder;
         commands.all().forEach(command -> count(command.name(), kind(command.right())));
         count(UNKNOWN.name(), Kind.OTHER);
     }
 
     private void count(String command, Kind kind) {
-        operations.put(command, book.operation("redis_" + command, kind));
+        operations.put(command, recorder.operation("redis_" + command, kind));
     }
 
     private static Kind kind(Right right) {
@@ -65,13 +64,18 @@ final class Dispatch {
 
     CallFacts facts(Request request) {
         var facts = new CallFacts(operations.get(request.command.name()), System.nanoTime());
-        facts.isFor(request.command.keys() == Command.Keys.NONE ? "" : request.client.table);
+        facts.setTable(request.command.keys() == Command.Keys.NONE ? "" : request.client.table);
         return facts;
     }
 
-    /** Returns whether a command must wait until all earlier ones are answered. */
+    /**
+     * Returns whether a command must not overlap with others. EXEC must not if a SELECT or AUTH is queued, because it decides
+     * whether these count for later commands.
+     */
     boolean isAlone(Request request) {
-        return request.command.alone() && !request.client.isInTransaction();
+        return request.client.isInTransaction()
+                ? request.command.name().equals("exec") && request.client.hasQueuedOptions()
+                : request.command.alone();
     }
 
     /**
@@ -97,11 +101,11 @@ final class Dispatch {
             }
             if (client.isInTransaction() && !command.endsTransaction()) {
                 client.queue(request);
-                return Plan.answered(Reply.QUEUED);
+                return Reply.QUEUED;
             }
         } catch (RuntimeException refused) {
             if (client.isInTransaction()) {
-                client.spoilTransaction();
+                client.failTransaction();
             }
             throw refused;
         }
@@ -109,7 +113,7 @@ final class Dispatch {
         int key = command.keys().first();
         if (key > 0 && plan instanceof Plan.Keyed keyed) {
             if (keyed.steps().size() == 1) {
-                facts.isFor(keyed.steps().get(0).partition, request.raw(key));
+                facts.setKey(keyed.steps().get(0).partition, request.raw(key));
             }
             if (client.followsRedirects) {
                 redirect(request, keyed);
@@ -142,13 +146,5 @@ final class Dispatch {
                 .ifPresent(member -> {
                     throw new RedisException("MOVED " + slot + " " + member.endpoint());
                 });
-    }
-
-    void done(CommandRun run) {
-        book.done(run.facts);
-    }
-
-    void failed(CommandRun run, Problem problem) {
-        book.failed(run.facts, problem);
     }
 }

@@ -1,12 +1,14 @@
 package io.aitta.redis;
 
 /**
- * The expiry time in a command.
+ * The expiry time in a command. At least one of the numbers is 0. If both are, the key never expires.
  *
- * @param millis milliseconds from now or since 1970, above 0
- * @param isRelative whether {@code millis} counts from now
+ * @param timeToLiveMillis milliseconds from now
+ * @param expiresAtMillis milliseconds since 1970
  */
-record Expiry(long millis, boolean isRelative) {
+record Expiry(long timeToLiveMillis, long expiresAtMillis) {
+    static final Expiry NEVER = new Expiry(0, 0);
+
     /**
      * Reads the number after an option such as EX.
      *
@@ -26,20 +28,34 @@ record Expiry(long millis, boolean isRelative) {
         };
     }
 
-    /** @param unitMillis the unit of the number, in milliseconds */
+    /** Reads a number above 0. */
     static Expiry read(Request request, int position, long unitMillis, boolean isRelative) {
         long number = request.integer(position);
-        long most = (isRelative
-                        ? Long.MAX_VALUE - request.services.node().partitions().nowMillis()
-                        : Long.MAX_VALUE)
-                / unitMillis;
-        if (number <= 0 || number > most) {
+        if (number <= 0) {
             throw invalid(request);
         }
-        return new Expiry(number * unitMillis, isRelative);
+        return of(request, number, unitMillis, isRelative);
     }
 
-    static RedisException invalid(Request request) {
+    /**
+     * Converts any number. Numbers up to 0 become a time in the past.
+     *
+     * @param unitMillis the unit of the number, in milliseconds
+     * @param isRelative whether the number counts from now
+     */
+    static Expiry of(Request request, long number, long unitMillis, boolean isRelative) {
+        long now = request.services.node().partitions().nowMillis();
+        long limit = (isRelative ? Long.MAX_VALUE - now : Long.MAX_VALUE) / unitMillis;
+        if (number > limit || number < Long.MIN_VALUE / unitMillis) {
+            throw invalid(request);
+        }
+        if (number <= 0) {
+            return new Expiry(0, 1);
+        }
+        return isRelative ? new Expiry(number * unitMillis, 0) : new Expiry(0, number * unitMillis);
+    }
+
+    private static RedisException invalid(Request request) {
         return new RedisException("ERR invalid expire time in '" + request.command.name() + "' command");
     }
 }

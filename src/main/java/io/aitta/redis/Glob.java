@@ -75,21 +75,17 @@ final class Glob {
     }
 
     boolean isAll() {
-        return pattern.length == 1 && pattern[0] == '*';
+        return elements.size() == 1 && elements.get(0) == null;
     }
 
     /** Returns the longest prefix that every match must have; may be empty. */
     byte[] prefix() {
         var prefix = new ByteArrayOutputStream();
-        for (int i = 0; i < pattern.length; i++) {
-            byte next = pattern[i];
-            if (next == '*' || next == '?' || next == '[') {
+        for (BitSet bytes : elements) {
+            if (bytes == null || bytes.cardinality() != 1) {
                 break;
             }
-            if (next == '\\' && i + 1 < pattern.length) {
-                next = pattern[++i];
-            }
-            prefix.write(next);
+            prefix.write(bytes.nextSetBit(0));
         }
         return prefix.toByteArray();
     }

@@ -9,7 +9,6 @@ import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.Outcome;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -60,33 +59,30 @@ final class HashCommands {
     /**
      * Reads fields by their names, in several parts if their values are large.
      *
-     * @param words makes the reply from the fields, which are in the order of the names
+     * @param toReply makes the reply from the fields, which are in the order of the names
      */
-    private static Plan named(Request request, Function<List<HashField>, Reply> words) {
-        return named(request, request.from(2), new Collected(request), words);
+    private static Plan named(Request request, Function<List<HashField>, Reply> toReply) {
+        return named(request, request.from(2), new Collected(request), toReply);
     }
 
     private static Plan named(
-            Request request, List<ByteString> names, Collected collected, Function<List<HashField>, Reply> words) {
+            Request request, List<ByteString> names, Collected collected, Function<List<HashField>, Reply> toReply) {
         var missing = names.subList(collected.fields.size(), names.size());
         var get = GetOperation.newBuilder().setKey(request.bytes(1)).addAllFields(missing);
         request.requireFitting();
         return new Plan.Keyed(List.of(request.read(1, get)), outcomes -> {
-            var found = requireHash(outcomes.get(0));
+            var found = requireHash(outcomes.get(0).getGet());
             if (found.hasValue()) {
                 collected.add(found.getFieldsList());
             } else {
                 missing.forEach(name -> collected.fields.add(
                         HashField.newBuilder().setName(name).build()));
             }
-            return found.getMore()
-                    ? named(request, names, collected, words)
-                    : Plan.answered(words.apply(collected.fields));
+            return found.getMore() ? named(request, names, collected, toReply) : toReply.apply(collected.fields);
         });
     }
 
-    private static GetOutcome requireHash(Outcome outcome) {
-        var found = outcome.getGet();
+    private static GetOutcome requireHash(GetOutcome found) {
         if (found.hasValue() && found.getValue().getFields() == 0) {
             throw RedisException.wrongType();
         }
@@ -116,46 +112,34 @@ final class HashCommands {
     }
 
     static Plan length(Request request) {
-        return Plan.one(
+        return Plan.read(
                 request.readAbout(1),
-                outcome -> Reply.integer(requireHash(outcome).getValue().getFields()));
+                found -> Reply.integer(requireHash(found).getValue().getFields()));
     }
 
     // ---- writing --------------------------------------------------------------------------------------------------
 
-    private static Step write(Request request, boolean onlyMissing) {
+    /** @param isOld whether the command is HMSET, which answers OK instead of the number of new fields */
+    static Plan set(Request request, boolean onlyMissing, boolean isOld) {
+        if (request.size() % 2 != 0) {
+            throw request.command.wrongArity();
+        }
         var set = HashSetOperation.newBuilder()
                 .setKey(request.bytes(1))
                 .setOnlyMissing(onlyMissing)
                 .setTimeToLiveMillis(request.table().defaultTimeToLiveMillis());
         for (int i = 2; i < request.size(); i += 2) {
-            set.addFields(HashField.newBuilder().setName(request.bytes(i)).setValue(request.newValue(i + 1)));
+            set.addFields(HashField.newBuilder().setName(request.fieldName(i)).setValue(request.newValue(i + 1)));
         }
-        request.requireFitting();
-        return request.step(1, Operation.newBuilder().setHashSet(set));
-    }
-
-    /** @param isOld whether the command is HMSET, which answers OK instead of the number of new fields */
-    static Plan set(Request request, boolean isOld) {
-        if (request.size() % 2 != 0) {
-            throw request.command.wrongArity();
-        }
-        return Plan.one(
-                write(request, false),
+        return request.write(
+                Operation.newBuilder().setHashSet(set),
                 outcome -> isOld ? Reply.OK : Reply.integer(outcome.getHashSet().getAdded()));
-    }
-
-    static Plan setIfMissing(Request request) {
-        return Plan.one(
-                write(request, true),
-                outcome -> Reply.integer(outcome.getHashSet().getAdded()));
     }
 
     static Plan delete(Request request) {
         var delete = HashDeleteOperation.newBuilder().setKey(request.bytes(1)).addAllFields(request.from(2));
-        request.requireFitting();
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setHashDelete(delete)),
+        return request.write(
+                Operation.newBuilder().setHashDelete(delete),
                 outcome -> Reply.integer(outcome.getHashDelete().getRemoved()));
     }
 
@@ -169,7 +153,7 @@ final class HashCommands {
     }
 
     private static Plan increment(Request request, IncrementOperation.Builder by) {
-        return StringCommands.increment(request, by.setField(request.bytes(2)));
+        return StringCommands.increment(request, by.setField(request.fieldName(2)));
     }
 
     // ---- all fields -----------------------------------------------------------------------------------------------
@@ -177,16 +161,16 @@ final class HashCommands {
     /**
      * Reads all fields of a hash, in several parts if they are many; between the parts the hash may change.
      *
-     * @param page an empty one, which says whether only names are wanted
+     * @param page says whether only names are wanted. Its position must be empty
      * @param each gets the fields of each part
-     * @param words makes the reply from the last outcome. The key may be missing, or hold something else than a hash
+     * @param toReply makes the reply from the last part. The key may be missing, or hold something else than a hash
      */
     static Plan fields(
             Request request,
             int keyPosition,
             FieldPage.Builder page,
             Consumer<List<HashField>> each,
-            Function<Outcome, Reply> words) {
+            Function<GetOutcome, Reply> toReply) {
         var get = GetOperation.newBuilder()
                 .setKey(request.bytes(keyPosition))
                 .setPage(page)
@@ -195,16 +179,16 @@ final class HashCommands {
             var found = outcomes.get(0).getGet();
             each.accept(found.getFieldsList());
             return found.getMore()
-                    ? fields(request, keyPosition, page.setAfter(lastName(found)), each, words)
-                    : Plan.answered(words.apply(outcomes.get(0)));
+                    ? fields(request, keyPosition, page.setAfter(lastName(found)), each, toReply)
+                    : toReply.apply(found);
         });
     }
 
-    private static Plan hashFields(Request request, boolean namesOnly, Function<List<HashField>, Reply> words) {
+    private static Plan hashFields(Request request, boolean namesOnly, Function<List<HashField>, Reply> toReply) {
         var collected = new Collected(request);
-        return fields(request, 1, FieldPage.newBuilder().setNamesOnly(namesOnly), collected::add, outcome -> {
-            requireHash(outcome);
-            return words.apply(collected.fields);
+        return fields(request, 1, FieldPage.newBuilder().setNamesOnly(namesOnly), collected::add, found -> {
+            requireHash(found);
+            return toReply.apply(collected.fields);
         });
     }
 
@@ -284,21 +268,21 @@ final class HashCommands {
             page.setAfter(from.after());
         }
         var get = GetOperation.newBuilder().setKey(request.bytes(1)).setPage(page);
-        return Plan.one(request.read(1, get), outcome -> {
-            var found = requireHash(outcome);
+        return Plan.read(request.read(1, get), found -> {
+            requireHash(found);
             long next = !found.getMore() || found.getFieldsCount() == 0
                     ? 0
                     : request.services.cursors().keep(scope, from.after(lastName(found)));
-            var told = new ArrayList<ByteString>();
+            var reply = new ArrayList<ByteString>();
             for (HashField field : found.getFieldsList()) {
                 if (options.matches(field.getName())) {
-                    told.add(field.getName());
+                    reply.add(field.getName());
                     if (!options.namesOnly()) {
-                        told.add(field.getValue());
+                        reply.add(field.getValue());
                     }
                 }
             }
-            return ScanOptions.reply(next, told);
+            return ScanOptions.reply(next, reply);
         });
     }
 

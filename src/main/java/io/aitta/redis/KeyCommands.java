@@ -4,8 +4,10 @@ import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.ExpireOperation;
+import io.aitta.proto.record.v1.ExpireOutcome;
 import io.aitta.proto.record.v1.FieldPage;
 import io.aitta.proto.record.v1.KeyMoveOperation;
+import io.aitta.proto.record.v1.KeyMoveOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredValue;
@@ -34,40 +36,33 @@ final class KeyCommands {
     }
 
     private static Plan count(List<Step> steps, Predicate<Outcome> counted) {
-        return Plan.all(
+        return new Plan.Keyed(
                 steps,
                 outcomes -> Reply.integer(outcomes.stream().filter(counted).count()));
     }
 
     static Plan type(Request request) {
-        return Plan.one(
+        return Plan.read(
                 request.readAbout(1),
-                outcome -> Reply.status(
-                        outcome.getGet().hasValue() ? typeOf(outcome.getGet().getValue()) : "none"));
-    }
-
-    private static String typeOf(StoredValue value) {
-        return value.getFields() > 0 ? "hash" : "string";
+                found -> Reply.status(
+                        !found.hasValue() ? "none" : found.getValue().getFields() > 0 ? "hash" : "string"));
     }
 
     // ---- expiry -------------------------------------------------------------------------------------------------
 
-    static void expires(ExpireOperation.Builder expire, Expiry expiry) {
-        if (expiry.isRelative()) {
-            expire.setTimeToLiveMillis(expiry.millis());
-        } else {
-            expire.setExpiresAtMillis(expiry.millis());
-        }
+    /** Changes the expiry of the first key. */
+    static Plan expire(
+            Request request, ExpireOperation.Builder expire, Expiry expiry, Function<ExpireOutcome, Reply> toReply) {
+        expire.setKey(request.bytes(1))
+                .setTimeToLiveMillis(expiry.timeToLiveMillis())
+                .setExpiresAtMillis(expiry.expiresAtMillis());
+        return request.write(Operation.newBuilder().setExpire(expire), outcome -> toReply.apply(outcome.getExpire()));
     }
 
+    /** A time in the past removes the key. */
     static Plan expire(Request request, long unitMillis, boolean isRelative) {
-        long number = request.integer(2);
-        long now = request.services.node().partitions().nowMillis();
-        long most = (isRelative ? Long.MAX_VALUE - now : Long.MAX_VALUE) / unitMillis;
-        if (number > most || number < Long.MIN_VALUE / unitMillis) {
-            throw Expiry.invalid(request);
-        }
-        var expire = ExpireOperation.newBuilder().setKey(request.bytes(1));
+        var expiry = Expiry.of(request, request.integer(2), unitMillis, isRelative);
+        var expire = ExpireOperation.newBuilder();
         for (int i = 3; i < request.size(); i++) {
             switch (request.word(i)) {
                 case "NX" -> expire.setOnlyWithoutExpiry(true);
@@ -84,19 +79,15 @@ final class KeyCommands {
         if (expire.getOnlyLater() && expire.getOnlyEarlier()) {
             throw new RedisException("ERR GT and LT options at the same time are not compatible");
         }
-        // A time in the past removes the key; 0 would mean that it never expires.
-        expires(expire, number > 0 ? new Expiry(number * unitMillis, isRelative) : new Expiry(1, false));
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setExpire(expire)),
-                outcome -> Reply.flag(
-                        outcome.getExpire().getExisted() && !outcome.getExpire().getNotApplied()));
+        return expire(request, expire, expiry, done -> Reply.flag(done.getExisted() && !done.getNotApplied()));
     }
 
     static Plan persist(Request request) {
-        var expire = ExpireOperation.newBuilder().setKey(request.bytes(1));
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setExpire(expire)),
-                outcome -> Reply.flag(outcome.getExpire().getPreviousExpiresAtMillis() != 0));
+        return expire(
+                request,
+                ExpireOperation.newBuilder(),
+                Expiry.NEVER,
+                done -> Reply.flag(done.getPreviousExpiresAtMillis() != 0));
     }
 
     static Plan timeToLive(Request request, long unitMillis) {
@@ -112,33 +103,33 @@ final class KeyCommands {
         return unitMillis == 1 ? millis : millis / unitMillis + (millis % unitMillis >= unitMillis / 2 ? 1 : 0);
     }
 
-    private static Plan expiry(Request request, Function<Long, Long> told) {
-        return Plan.one(request.readAbout(1), outcome -> {
-            if (!outcome.getGet().hasValue()) {
+    private static Plan expiry(Request request, Function<Long, Long> convert) {
+        return Plan.read(request.readAbout(1), found -> {
+            if (!found.hasValue()) {
                 return Reply.integer(-2);
             }
-            long expiresAt = outcome.getGet().getValue().getExpiresAtMillis();
-            return Reply.integer(expiresAt == 0 || expiresAt == Long.MAX_VALUE ? -1 : told.apply(expiresAt));
+            long expiresAt = found.getValue().getExpiresAtMillis();
+            return Reply.integer(expiresAt == 0 || expiresAt == Long.MAX_VALUE ? -1 : convert.apply(expiresAt));
         });
     }
 
     // ---- moving -------------------------------------------------------------------------------------------------
 
-    /** Makes a step that gives the first key's content to the second one. */
-    private static Step move(Request request, KeyMoveOperation.Builder move) {
+    /** Moves or copies the content of the first key to the second one. */
+    private static Plan move(Request request, KeyMoveOperation.Builder move, Function<KeyMoveOutcome, Reply> toReply) {
         request.requireTogether(List.of(1, 2));
         request.checkKey(2);
         move.setKey(request.bytes(1)).setTo(request.bytes(2));
-        return request.step(1, Operation.newBuilder().setMove(move));
+        return request.write(Operation.newBuilder().setMove(move), outcome -> toReply.apply(outcome.getMove()));
     }
 
     /** @param onlyMissing whether the command is RENAMENX, which answers whether it has renamed the key */
     static Plan rename(Request request, boolean onlyMissing) {
-        return Plan.one(move(request, KeyMoveOperation.newBuilder().setOnlyMissing(onlyMissing)), outcome -> {
-            if (!outcome.getMove().getExisted()) {
+        return move(request, KeyMoveOperation.newBuilder().setOnlyMissing(onlyMissing), done -> {
+            if (!done.getExisted()) {
                 throw new RedisException("ERR no such key");
             }
-            return onlyMissing ? Reply.flag(!outcome.getMove().getNotApplied()) : Reply.OK;
+            return onlyMissing ? Reply.flag(!done.getNotApplied()) : Reply.OK;
         });
     }
 
@@ -159,10 +150,7 @@ final class KeyCommands {
             throw new RedisException("ERR source and destination objects are the same");
         }
         var copy = KeyMoveOperation.newBuilder().setKeep(true).setOnlyMissing(!replaces);
-        return Plan.one(
-                move(request, copy),
-                outcome -> Reply.flag(
-                        outcome.getMove().getExisted() && !outcome.getMove().getNotApplied()));
+        return move(request, copy, done -> Reply.flag(done.getExisted() && !done.getNotApplied()));
     }
 
     /** Removes all keys of the table that the client has selected. Other tables stay as they are. */
@@ -180,7 +168,7 @@ final class KeyCommands {
                     routes.id(partition),
                     Operation.newBuilder().setDeleteRange(DeleteRangeOperation.getDefaultInstance())));
         }
-        return Plan.all(steps, outcomes -> Reply.OK);
+        return new Plan.Keyed(steps, outcomes -> Reply.OK);
     }
 
     // ---- inspecting -----------------------------------------------------------------------------------------------
@@ -194,14 +182,10 @@ final class KeyCommands {
             throw ServerCommands.wrongArity(request);
         }
         if (subcommand.equals("REFCOUNT")) {
-            return Plan.one(
-                    request.readAbout(2), outcome -> outcome.getGet().hasValue() ? Reply.integer(1) : Reply.NIL);
+            return Plan.read(request.readAbout(2), found -> found.hasValue() ? Reply.integer(1) : Reply.NIL);
         }
-        return Plan.one(
-                request.readKey(2),
-                outcome -> outcome.getGet().hasValue()
-                        ? Reply.bulk(encoding(outcome.getGet().getValue()))
-                        : Reply.NIL);
+        return Plan.read(
+                request.readKey(2), found -> found.hasValue() ? Reply.bulk(encoding(found.getValue())) : Reply.NIL);
     }
 
     /** The encoding that Redis would use. Here all values are stored alike. */
@@ -230,9 +214,6 @@ final class KeyCommands {
                 2,
                 FieldPage.newBuilder(),
                 fields -> bytes.addAndGet(HashCommands.bytesOf(fields)),
-                outcome -> {
-                    var found = outcome.getGet();
-                    return found.hasValue() ? Reply.integer(bytes.get() + found.getValueLength()) : Reply.NIL;
-                });
+                found -> found.hasValue() ? Reply.integer(bytes.get() + found.getValueLength()) : Reply.NIL);
     }
 }

@@ -65,7 +65,7 @@ final class KeyWalk {
                         position = position.nextPartition();
                     } else {
                         position = position.after(after);
-                        partitions.giveUp(id, page.moment());
+                        partitions.giveUp(id, page.snapshot());
                     }
                     return page.rows().rows();
                 });

@@ -11,7 +11,10 @@ import java.util.List;
  */
 final class PartitionQueue {
     private static final int MAX_WRITES = 512;
-    /** Lower than the number of writes, because the values of all reads in a group are in memory together. */
+    /**
+     * With this number of reads, a group takes no further commands. It is lower than the number of writes, because the values of
+     * all reads in a group are in memory together.
+     */
     private static final int MAX_READS = 32;
 
     /** Further steps of commands whose first steps are done. */
@@ -42,10 +45,22 @@ final class PartitionQueue {
 
     private static void move(ArrayDeque<Step> from, List<Step> group) {
         while (!from.isEmpty()
-                && group.size() < (from.peek().isRead() ? MAX_READS : MAX_WRITES)
+                && hasRoom(group, from.peek())
                 && (group.isEmpty() || group.get(0).isRead() == from.peek().isRead())) {
             group.add(from.poll());
         }
+    }
+
+    /** The keys of one command are read as of one moment, unless they are more than {@link #MAX_READS}. */
+    private static boolean hasRoom(List<Step> group, Step next) {
+        if (!next.isRead()) {
+            return group.size() < MAX_WRITES;
+        }
+        if (group.size() < MAX_READS) {
+            return true;
+        }
+        // The last command may go on, but not with more than this number of its own reads.
+        return group.get(group.size() - 1).run == next.run && group.get(group.size() - MAX_READS).run != next.run;
     }
 
     void groupIsDone() {

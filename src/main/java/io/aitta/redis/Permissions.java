@@ -45,7 +45,7 @@ final class Permissions {
             return;
         }
         if (client.caller == null) {
-            throw RedisException.of(Problem.of(ErrorReason.NO_TOKEN, "the client has not said who it is"));
+            throw RedisException.of(Problem.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
         }
         require(request, caller -> {
             switch (right) {
@@ -80,7 +80,7 @@ final class Permissions {
             return;
         }
         int keys = request.command.keysOf(request).size();
-        long wait = protection.quotas().take(request.client.table, Math.max(1, keys), request.byteCount());
+        long wait = protection.quotas().take(request.client.table, Math.max(1, keys), request.byteCount);
         if (wait > 0) {
             throw RedisException.of(Problem.of(
                     ErrorReason.QUOTA_EXCEEDED,

@@ -1,17 +1,15 @@
 package io.aitta.redis;
 
 import io.aitta.gateway.Problem;
+import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** The work that a command asks for, after its arguments have been read. */
-sealed interface Plan {
-    /** The reply is known already. */
-    record Answered(Reply reply) implements Plan {}
-
+/** The result of reading a command's arguments: its {@link Reply}, or the work that leads to the reply. */
+sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
     /**
      * Reads and writes of keys. Steps in different partitions run at the same time, those in one partition in their order.
      *
@@ -39,15 +37,8 @@ sealed interface Plan {
     /** Work that must not overlap with other commands. Earlier ones are answered before it begins, and later ones wait for it. */
     record Alone(Supplier<CompletionStage<Reply>> work) implements Plan {}
 
-    static Plan answered(Reply reply) {
-        return new Answered(reply);
-    }
-
-    static Plan one(Step step, Function<Outcome, Reply> words) {
-        return new Keyed(List.of(step), outcomes -> new Answered(words.apply(outcomes.get(0))));
-    }
-
-    static Plan all(List<Step> steps, Function<List<Outcome>, Reply> words) {
-        return new Keyed(steps, outcomes -> new Answered(words.apply(outcomes)));
+    static Plan read(Step step, Function<GetOutcome, Reply> toReply) {
+        return new Keyed(
+                List.of(step), outcomes -> toReply.apply(outcomes.get(0).getGet()));
     }
 }

@@ -37,10 +37,10 @@ final class RedisException extends RuntimeException {
         return new RedisException("WRONGTYPE Operation against a key holding the wrong kind of value");
     }
 
-    /** @param what is larger than {@code most} bytes */
-    static RedisException tooLarge(String what, int most) {
+    /** @param what names the part that is too large, such as {@code key} */
+    static RedisException tooLarge(String what, int limit) {
         return new RedisException(
-                String.format(Locale.ROOT, "ERR %s exceeds maximum allowed size (%,d bytes)", what, most));
+                String.format(Locale.ROOT, "ERR %s exceeds maximum allowed size (%,d bytes)", what, limit));
     }
 
     static RedisException of(Problem problem) {

@@ -2,13 +2,12 @@ package io.aitta.redis;
 
 import io.aitta.config.BindFailures;
 import io.aitta.config.ConfigException;
-import io.aitta.config.LimitSettings;
 import io.aitta.config.OpenFiles;
 import io.aitta.config.RedisSettings;
 import io.aitta.core.HostPort;
 import io.aitta.core.NodeId;
 import io.aitta.gateway.Admission;
-import io.aitta.gateway.CallBook;
+import io.aitta.gateway.CallRecorder;
 import io.aitta.gateway.Routing;
 import io.aitta.gateway.TopologySource;
 import io.aitta.metrics.Metrics;
@@ -64,18 +63,22 @@ public final class RedisServer {
     /**
      * The parts of the node that the port needs, and its time limits.
      *
-     * @param admission limits the requests in flight of all ports together
+     * @param admission limits the requests in flight of all ports together, and has the limits of single requests
      * @param deadline the maximum duration of one command
-     * @param strangersTimeout the time after which a connection is closed if its client must authenticate but has not
+     * @param authenticationTimeout the time after which a connection is closed if its client must authenticate but has not
      */
-    public record Behind(
+    public record NodeServices(
             NodeId self,
             PartitionAccess partitions,
-            TopologySource topology,
+            Routing routing,
             Admission admission,
             Metrics metrics,
             Duration deadline,
-            Duration strangersTimeout) {}
+            Duration authenticationTimeout) {
+        TopologySource topology() {
+            return routing.topology();
+        }
+    }
 
     /**
      * Opens the port.
@@ -83,25 +86,12 @@ public final class RedisServer {
      * @return the open port; fails with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<RedisServer> open(
-            ActorSystem<?> system,
-            String host,
-            RedisSettings settings,
-            LimitSettings limits,
-            Protection protection,
-            Behind behind) {
+            ActorSystem<?> system, String host, RedisSettings settings, Protection protection, NodeServices node) {
         var clients = new Clients(OpenFiles.forClients(settings.connections()));
-        var runner = new StepRunner(behind.partitions(), (pause, work) -> system.scheduler()
+        var runner = new StepRunner(node.partitions(), (pause, work) -> system.scheduler()
                 .scheduleOnce(pause, work, system.executionContext()));
-        var services = new Services(
-                behind,
-                new Routing(behind.topology()),
-                limits,
-                new Permissions(protection),
-                clients,
-                new Cursors(),
-                runner,
-                behind.deadline().toNanos());
-        var dispatch = new Dispatch(new CommandTable(), services, new CallBook(behind.metrics()));
+        var services = new Services(node, new Permissions(protection), clients, new Cursors(), runner);
+        var dispatch = new Dispatch(new CommandTable(), services, new CallRecorder(node.metrics()));
         var connections = KillSwitches.shared("redis-connections");
         var materializer = SystemMaterializer.get(system).materializer();
         List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());

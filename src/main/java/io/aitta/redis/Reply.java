@@ -6,7 +6,7 @@ import java.util.Map;
 
 /** A reply to a command. It is written after the replies to all earlier commands. */
 @FunctionalInterface
-interface Reply {
+non-sealed interface Reply extends Plan {
     Reply OK = status("OK");
     Reply QUEUED = status("QUEUED");
     Reply NIL = ReplyWriter::nil;
@@ -18,11 +18,16 @@ interface Reply {
         return to -> to.status(text);
     }
 
+    /** @param text begins with the error's code, such as ERR */
+    static Reply error(String text) {
+        return to -> to.error(text);
+    }
+
     static Reply integer(long number) {
         return to -> to.integer(number);
     }
 
-    /** 1 for yes, 0 for no. */
+    /** The integer 1 for yes, 0 for no. */
     static Reply flag(boolean yes) {
         return integer(yes ? 1 : 0);
     }
@@ -35,7 +40,7 @@ interface Reply {
         return to -> to.bulk(text);
     }
 
-    /** Integers, texts, and lists and maps of them. Other objects become texts. A map keeps its order. */
+    /** Converts numbers, and lists and maps with their elements. Other objects become texts. A map keeps its order. */
     static Reply of(Object value) {
         if (value instanceof Reply reply) {
             return reply;

@@ -9,9 +9,11 @@ import io.aitta.gateway.Problem;
 import io.aitta.gateway.RoutingTable.TableRoutes;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
@@ -23,6 +25,9 @@ final class Request {
     final Command command;
     final Client client;
     final Services services;
+    /** The approximate size of the request in memory. */
+    final int byteCount;
+
     private final List<byte[]> arguments;
     /** Null: not asked for yet. */
     private TableRoutes table;
@@ -32,6 +37,11 @@ final class Request {
         this.client = client;
         this.services = services;
         this.arguments = arguments;
+        int count = 0;
+        for (byte[] argument : arguments) {
+            count += argument.length + RequestReader.ARGUMENT_OVERHEAD;
+        }
+        this.byteCount = count;
     }
 
     int size() {
@@ -71,15 +81,6 @@ final class Request {
                 .toList();
     }
 
-    /** The approximate size of the request in memory. */
-    int byteCount() {
-        int count = 0;
-        for (byte[] argument : arguments) {
-            count += argument.length + 16;
-        }
-        return count;
-    }
-
     /**
      * The table that was selected when the command was planned. Later steps of the command use the same one: the client may
      * have selected another table since then, and only the first one was checked for permission.
@@ -103,6 +104,15 @@ final class Request {
         return bytes(position);
     }
 
+    /** Returns an argument that will be the name of a field. Over gRPC, by which backups are restored, it has the same limit. */
+    ByteString fieldName(int position) {
+        int limit = services.limits().valueBytes();
+        if (raw(position).length > limit) {
+            throw RedisException.tooLarge("field name", limit);
+        }
+        return bytes(position);
+    }
+
     RedisException tooLarge() {
         return RedisException.tooLarge("string", maxValueBytes());
     }
@@ -122,6 +132,15 @@ final class Request {
     Step step(int keyPosition, Operation.Builder operation) {
         checkKey(keyPosition);
         return new Step(table().idOf(raw(keyPosition)), operation);
+    }
+
+    /** Plans a write of the first key. */
+    Plan write(Operation.Builder operation, Function<Outcome, Reply> toReply) {
+        // Most requests are small, and an operation is hardly larger than its request, so few are measured.
+        if (byteCount > MAX_AT_ONCE) {
+            requireFitting(operation);
+        }
+        return new Plan.Keyed(List.of(step(1, operation)), outcomes -> toReply.apply(outcomes.get(0)));
     }
 
     Step read(int keyPosition, GetOperation.Builder get) {
@@ -167,19 +186,19 @@ final class Request {
      * @param instead what the client can do
      */
     void requireReplyFits(long bytes, String instead) {
-        int most = services.limits().responseBytes();
-        if (bytes > most) {
-            throw RedisException.of(replyTooLarge(most, instead));
+        int limit = services.limits().responseBytes();
+        if (bytes > limit) {
+            throw RedisException.of(replyTooLarge(limit, instead));
         }
     }
 
-    static Problem replyTooLarge(int most, String instead) {
+    static Problem replyTooLarge(int limit, String instead) {
         return Problem.of(
                 ErrorReason.RESPONSE_TOO_LARGE,
                 String.format(
                         Locale.ROOT,
                         "the reply exceeds maximum allowed size (%,d bytes, aitta.limits.response-bytes); %s",
-                        most,
+                        limit,
                         instead));
     }
 
@@ -196,7 +215,7 @@ final class Request {
 
     /** Checks that this request fits into one log entry, for a command that becomes one operation. */
     void requireFitting() {
-        if (byteCount() > MAX_AT_ONCE) {
+        if (byteCount > MAX_AT_ONCE) {
             throw RedisException.tooLarge("atomic request", MAX_AT_ONCE);
         }
     }

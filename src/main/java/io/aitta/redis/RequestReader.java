@@ -12,11 +12,11 @@ import java.util.Optional;
 final class RequestReader {
     private static final int MAX_LINE_BYTES = 64 << 10;
     /** The limits before authentication. Until then, a request only needs to hold a name and a password. */
-    private static final int MAX_STRANGERS_ARGUMENTS = 10;
+    private static final int MAX_UNAUTHENTICATED_ARGUMENTS = 10;
 
-    private static final int MAX_STRANGERS_BYTES = 16 << 10;
+    private static final int MAX_UNAUTHENTICATED_BYTES = 16 << 10;
     /** The approximate memory that an argument needs in addition to its bytes. */
-    private static final int ARGUMENT_OVERHEAD = 16;
+    static final int ARGUMENT_OVERHEAD = 16;
 
     private static final int FIRST_BUFFER_BYTES = 1024;
     /** A larger buffer is given back when it is empty: most connections are idle most of the time. */
@@ -35,7 +35,7 @@ final class RequestReader {
 
     private List<byte[]> arguments = new ArrayList<>();
     private int requestBytes;
-    private boolean isStranger;
+    private boolean isAuthenticated = true;
 
     /**
      * @param maxArguments maximum number of arguments of one request
@@ -46,9 +46,9 @@ final class RequestReader {
         this.maxBytes = maxBytes;
     }
 
-    /** Sets whether the client has not authenticated yet. From such a client only small requests are read. */
-    void strangerIs(boolean stranger) {
-        isStranger = stranger;
+    /** Sets whether the client has authenticated. Until then, only small requests are read from it. */
+    void setAuthenticated(boolean authenticated) {
+        isAuthenticated = authenticated;
     }
 
     /** Adds bytes that were received. */
@@ -116,7 +116,7 @@ final class RequestReader {
         if (count > maxArguments) {
             throw new ProtocolException("invalid multibulk length");
         }
-        if (isStranger && count > MAX_STRANGERS_ARGUMENTS) {
+        if (!isAuthenticated && count > MAX_UNAUTHENTICATED_ARGUMENTS) {
             throw new ProtocolException("unauthenticated multibulk length");
         }
         start = lineEnd + 2;
@@ -156,7 +156,7 @@ final class RequestReader {
         if (said < 0 || said > maxBytes - requestBytes) {
             throw new ProtocolException("invalid bulk length");
         }
-        if (isStranger && said > MAX_STRANGERS_BYTES) {
+        if (!isAuthenticated && said > MAX_UNAUTHENTICATED_BYTES) {
             throw new ProtocolException("unauthenticated bulk length");
         }
         length = (int) said;

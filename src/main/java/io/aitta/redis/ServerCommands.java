@@ -35,23 +35,21 @@ final class ServerCommands {
 
     static Plan command(Request request, CommandTable commands) {
         if (request.size() == 1) {
-            return Plan.answered(Reply.array(
-                    commands.all().stream().map(ServerCommands::described).toList()));
+            return Reply.array(
+                    commands.all().stream().map(ServerCommands::described).toList());
         }
         return switch (request.word(1)) {
-            case "COUNT" -> Plan.answered(Reply.integer(commands.all().size()));
-            case "LIST" ->
-                Plan.answered(
-                        Reply.of(commands.all().stream().map(Command::name).toList()));
+            case "COUNT" -> Reply.integer(commands.all().size());
+            case "LIST" -> Reply.of(commands.all().stream().map(Command::name).toList());
             case "INFO" ->
-                Plan.answered(Reply.array(request.from(2).stream()
+                Reply.array(request.from(2).stream()
                         .map(name -> commands.find(name.toStringUtf8().toLowerCase(Locale.ROOT))
                                 .map(ServerCommands::described)
                                 .orElse(Reply.NIL_ARRAY))
-                        .toList()));
+                        .toList());
             case "GETKEYS" -> keysOf(request, commands);
             // Aitta has no such documentation. redis-cli works without it, but shows no hints.
-            case "DOCS" -> Plan.answered(to -> to.map(0));
+            case "DOCS" -> Reply.of(Map.of());
             default -> throw unknownSubcommand(request);
         };
     }
@@ -71,7 +69,7 @@ final class ServerCommands {
         if (keys.isEmpty()) {
             throw new RedisException("ERR The command has no key arguments");
         }
-        return Plan.answered(Reply.bulks(keys.stream().map(asked::bytes).toList()));
+        return Reply.bulks(keys.stream().map(asked::bytes).toList());
     }
 
     private static Reply described(Command command) {
@@ -80,7 +78,7 @@ final class ServerCommands {
                     case WRITE -> List.of(Reply.status("write"));
                     case READ -> List.of(Reply.status("readonly"));
                     case OPEN -> List.of(Reply.status("no_auth"));
-                    case SEE -> List.of();
+                    case ANY_TOKEN -> List.of();
                 };
         var keys = command.keys();
         int step = keys.first() == 0 ? 0 : keys.step();
@@ -98,7 +96,7 @@ final class ServerCommands {
         settings.put("appendfsync", "always");
         settings.put("appendonly", "yes");
         settings.put("databases", "1");
-        settings.put("maxclients", Integer.toString(request.services.clients().most()));
+        settings.put("maxclients", Integer.toString(request.services.clients().limit()));
         settings.put("maxmemory", "0");
         settings.put("maxmemory-policy", "noeviction");
         settings.put(
@@ -121,7 +119,7 @@ final class ServerCommands {
                         .toList();
                 settings.keySet().removeIf(key -> patterns.stream()
                         .noneMatch(pattern -> pattern.matches(key.getBytes(StandardCharsets.UTF_8))));
-                return Plan.answered(Reply.of(settings));
+                return Reply.of(settings);
             }
             case "SET" -> {
                 if (request.size() < 4) {
@@ -143,7 +141,7 @@ final class ServerCommands {
 
     static Plan time(Request request) {
         long millis = request.services.node().partitions().nowMillis();
-        return Plan.answered(Reply.of(List.of(Long.toString(millis / 1000), Long.toString(millis % 1000 * 1000))));
+        return Reply.of(List.of(Long.toString(millis / 1000), Long.toString(millis % 1000 * 1000)));
     }
 
     /**

@@ -35,7 +35,7 @@ final class ServerInfo {
         server.put("uptime_in_seconds", seconds);
         server.put("uptime_in_days", seconds / 86_400);
         section("Server", server);
-        section("Clients", Map.of("connected_clients", clients.count(), "maxclients", clients.most()));
+        section("Clients", Map.of("connected_clients", clients.count(), "maxclients", clients.limit()));
         var runtime = Runtime.getRuntime();
         section("Memory", Map.of("used_memory", runtime.totalMemory() - runtime.freeMemory(), "maxmemory", 0));
         section("Persistence", Map.of("loading", 0, "aof_enabled", 1));

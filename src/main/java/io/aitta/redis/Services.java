@@ -6,25 +6,24 @@ import io.aitta.gateway.RoutingTable.TableRoutes;
 
 /**
  * The parts of the node and of its Redis port that commands use. Thread-safe.
- *
- * @param deadlineNanos how long one command may take
  */
 record Services(
-        RedisServer.Behind node,
-        Routing routing,
-        LimitSettings limits,
-        Permissions permissions,
-        Clients clients,
-        Cursors cursors,
-        StepRunner runner,
-        long deadlineNanos) {
+        RedisServer.NodeServices node, Permissions permissions, Clients clients, Cursors cursors, StepRunner runner) {
+    LimitSettings limits() {
+        return node.admission().limits();
+    }
+
+    Routing routing() {
+        return node.routing();
+    }
+
     /** @throws io.aitta.gateway.Problem if there is no such table */
     TableRoutes table(String name) {
-        return routing.now().table(name);
+        return routing().now().table(name);
     }
 
     /** The deadline of a command that begins now, as {@link System#nanoTime} counts. */
     long deadline() {
-        return System.nanoTime() + deadlineNanos;
+        return System.nanoTime() + node.deadline().toNanos();
     }
 }

@@ -146,10 +146,10 @@ final class StepRunner {
         Writes(List<Step> steps, long deadlineNanos) {
             super(steps.get(0).partition, deadlineNanos);
             this.steps = steps;
-            beginIn(stamps.of(partition));
+            useSession(stamps.of(partition));
         }
 
-        private void beginIn(WriteStamps.Session next) {
+        private void useSession(WriteStamps.Session next) {
             session = next;
             numbers = steps.stream().map(step -> next.begin()).toList();
         }
@@ -183,7 +183,7 @@ final class StepRunner {
             // A step that is sent again is done after all others, so only the last steps of the group may be sent
             // again.
             int from = steps.size();
-            while (from > 0 && steps.get(from - 1).problem != null && mayTryAgain(steps.get(from - 1).problem)) {
+            while (from > 0 && maySendAgain(from - 1)) {
                 from--;
             }
             end(from);
@@ -199,13 +199,21 @@ final class StepRunner {
             numbers = numbers.subList(from, numbers.size());
             if (isHeldUp()) {
                 end(numbers.size());
-                beginIn(stamps.renewed(partition, session));
+                useSession(stamps.renewed(partition, session));
             }
             if (from > 0) {
                 sendRest();
             } else {
                 sendAgain();
             }
+        }
+
+        /** Returns false if the next step may have been done already, and this one was not. Their order would change. */
+        private boolean maySendAgain(int position) {
+            var step = steps.get(position);
+            boolean isOvertaken =
+                    !step.isPerhapsDone && position + 1 < steps.size() && steps.get(position + 1).isPerhapsDone;
+            return step.problem != null && mayTryAgain(step.problem) && !isOvertaken;
         }
 
         private void end(int to) {
@@ -237,7 +245,7 @@ final class StepRunner {
                 done.complete(null);
             } else {
                 isRenewed = true;
-                beginIn(renewed);
+                useSession(renewed);
                 send();
             }
         }
@@ -249,7 +257,7 @@ final class StepRunner {
         private void fill(Step step, WriteAnswer answer) {
             step.problem = null;
             step.outcome = null;
-            step.run.facts.tookAs(answer);
+            step.run.facts.setStages(answer);
             if (answer instanceof WriteAnswer.Refused refused) {
                 step.problem = notDone(step, Problem.of(refused.refusal()));
             } else if (answer instanceof WriteAnswer.Unknown unknown) {

@@ -7,6 +7,7 @@ import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.ExpireOperation;
+import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -23,27 +24,30 @@ import java.util.function.Function;
 
 /** Commands about values that are strings. */
 final class StringCommands {
+    /** The maximum number of keys that MSET sets together. The changes of more keys could be too many for one transaction. */
+    private static final int MAX_TOGETHER = 16_384;
+
     private StringCommands() {}
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
     static Plan get(Request request) {
-        return Plan.one(request.readKey(1), outcome -> string(outcome));
+        return Plan.read(request.readKey(1), StringCommands::string);
     }
 
     static Plan length(Request request) {
-        return Plan.one(request.readAbout(1), outcome -> {
-            requireString(outcome);
-            return Reply.integer(outcome.getGet().getValueLength());
+        return Plan.read(request.readAbout(1), found -> {
+            requireString(found);
+            return Reply.integer(found.getValueLength());
         });
     }
 
     static Plan getRange(Request request) {
         long from = request.integer(2);
         long to = request.integer(3);
-        return Plan.one(
+        return Plan.read(
                 request.readKey(1),
-                outcome -> Reply.bulk(range(requireString(outcome).getValue(), from, to)));
+                found -> Reply.bulk(range(requireString(found).getValue(), from, to)));
     }
 
     /** Returns a part of a value, both ends included. Positions below 0 are counted from the end. */
@@ -57,29 +61,28 @@ final class StringCommands {
     }
 
     static Plan getMany(Request request) {
-        return Plan.all(request.steps(request::readKey), outcomes -> {
+        return new Plan.Keyed(request.steps(request::readKey), outcomes -> {
             long bytes = outcomes.stream()
                     .mapToLong(outcome -> outcome.getGet().getValue().getValue().size())
                     .sum();
             request.requireReplyFits(bytes, "ask for fewer keys");
             return Reply.array(outcomes.stream()
-                    .map(outcome -> outcome.getGet().getValue().getFields() > 0 ? Reply.NIL : string(outcome))
+                    .map(Outcome::getGet)
+                    .map(found -> found.getValue().getFields() > 0 ? Reply.NIL : string(found))
                     .toList());
         });
     }
 
     /** Returns the value that was read; an empty one if the key does not exist. Throws if it is not a string. */
-    private static StoredValue requireString(Outcome outcome) {
-        StoredValue value = outcome.getGet().getValue();
-        if (value.getFields() > 0) {
+    private static StoredValue requireString(GetOutcome found) {
+        if (found.getValue().getFields() > 0) {
             throw RedisException.wrongType();
         }
-        return value;
+        return found.getValue();
     }
 
-    private static Reply string(Outcome outcome) {
-        StoredValue value = requireString(outcome);
-        return outcome.getGet().hasValue() ? Reply.bulk(value.getValue()) : Reply.NIL;
+    private static Reply string(GetOutcome found) {
+        return previous(found.hasValue(), requireString(found));
     }
 
     private static Reply previous(boolean was, StoredValue value) {
@@ -97,16 +100,12 @@ final class StringCommands {
     }
 
     private static void expires(SetOperation.Builder set, Expiry expiry) {
-        if (expiry.isRelative()) {
-            set.setTimeToLiveMillis(expiry.millis());
-        } else {
-            set.clearTimeToLiveMillis().setExpiresAtMillis(expiry.millis());
-        }
+        set.setTimeToLiveMillis(expiry.timeToLiveMillis()).setExpiresAtMillis(expiry.expiresAtMillis());
     }
 
     static Plan set(Request request) {
         var set = set(request, 1, 2);
-        boolean expirySaid = false;
+        boolean hasExpiry = false;
         for (int i = 3; i < request.size(); i++) {
             String option = request.word(i);
             switch (option) {
@@ -120,13 +119,13 @@ final class StringCommands {
                 }
                 case "GET" -> set.setReturnPrevious(true);
                 case "KEEPTTL" -> {
-                    requireNone(expirySaid);
-                    expirySaid = true;
+                    requireNone(hasExpiry);
+                    hasExpiry = true;
                     set.clearTimeToLiveMillis().setKeepTimeToLive(true);
                 }
                 default -> {
-                    requireNone(expirySaid);
-                    expirySaid = true;
+                    requireNone(hasExpiry);
+                    hasExpiry = true;
                     expires(set, Expiry.read(request, option, ++i));
                 }
             }
@@ -140,8 +139,8 @@ final class StringCommands {
         });
     }
 
-    private static Plan write(Request request, SetOperation.Builder set, Function<SetOutcome, Reply> words) {
-        return Plan.one(request.step(1, Operation.newBuilder().setSet(set)), outcome -> words.apply(outcome.getSet()));
+    private static Plan write(Request request, SetOperation.Builder set, Function<SetOutcome, Reply> toReply) {
+        return request.write(Operation.newBuilder().setSet(set), outcome -> toReply.apply(outcome.getSet()));
     }
 
     private static void requireNone(boolean conflict) {
@@ -166,7 +165,7 @@ final class StringCommands {
         return write(request, set, done -> previous(done.hasPrevious(), done.getPrevious()));
     }
 
-    /** MSET. The keys of one partition are set together if they fit into one log entry, otherwise one by one. */
+    /** MSET. The keys of one partition are set together if one log entry can do that, otherwise one by one. */
     static Plan setMany(Request request) {
         requirePairs(request);
         var routes = request.table();
@@ -180,13 +179,13 @@ final class StringCommands {
         sets.forEach((partition, operations) -> {
             var together = TransactionOperation.newBuilder();
             operations.forEach(together::addOperations);
-            if (operations.size() > 1 && Request.fits(together)) {
+            if (operations.size() > 1 && operations.size() <= MAX_TOGETHER && Request.fits(together)) {
                 steps.add(new Step(partition, Operation.newBuilder().setTransaction(together)));
             } else {
                 operations.forEach(operation -> steps.add(new Step(partition, operation)));
             }
         });
-        return Plan.all(steps, outcomes -> Reply.OK);
+        return new Plan.Keyed(steps, outcomes -> Reply.OK);
     }
 
     static Plan setManyIfMissing(Request request) {
@@ -199,8 +198,8 @@ final class StringCommands {
             transaction.addThenWrites(TransactionWrite.newBuilder().setSet(set(request, i, i + 1)));
         }
         Request.requireFitting(transaction);
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setTransaction(transaction)),
+        return request.write(
+                Operation.newBuilder().setTransaction(transaction),
                 outcome -> Reply.flag(outcome.getTransaction().getSucceeded()));
     }
 
@@ -220,8 +219,8 @@ final class StringCommands {
         append.setKey(request.bytes(1))
                 .setTimeToLiveMillis(request.table().defaultTimeToLiveMillis())
                 .setMaxValueBytes(request.maxValueBytes());
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setAppend(append)),
+        return request.write(
+                Operation.newBuilder().setAppend(append),
                 outcome -> Reply.integer(outcome.getAppend().getLength()));
     }
 
@@ -244,10 +243,10 @@ final class StringCommands {
         return increment(request, IncrementOperation.newBuilder().setAmount(amount));
     }
 
-    /** @param by the number to add to a key or a field: an integer or a decimal number, which is also the kind of the reply */
+    /** @param by the integer or decimal number to add to a key or a field. The reply is a number of the same kind */
     static Plan increment(Request request, IncrementOperation.Builder by) {
         by.setKey(request.bytes(1)).setTimeToLiveMillis(request.table().defaultTimeToLiveMillis());
-        return Plan.one(request.step(1, Operation.newBuilder().setIncrement(by)), outcome -> {
+        return request.write(Operation.newBuilder().setIncrement(by), outcome -> {
             var sum = outcome.getIncrement();
             return by.getDecimal().isEmpty() ? Reply.integer(sum.getValue()) : Reply.bulk(sum.getDecimal());
         });
@@ -268,8 +267,8 @@ final class StringCommands {
 
     static Plan getAndDelete(Request request) {
         var delete = DeleteOperation.newBuilder().setKey(request.bytes(1)).setReturnPrevious(true);
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setDelete(delete)),
+        return request.write(
+                Operation.newBuilder().setDelete(delete),
                 outcome -> previous(
                         outcome.getDelete().hasPrevious(), outcome.getDelete().getPrevious()));
     }
@@ -278,8 +277,8 @@ final class StringCommands {
         var delete = DeleteOperation.newBuilder()
                 .setKey(request.bytes(1))
                 .setCondition(Condition.newBuilder().setValue(request.bytes(2)));
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setDelete(delete)),
+        return request.write(
+                Operation.newBuilder().setDelete(delete),
                 outcome -> Reply.flag(
                         outcome.getDelete().getExisted() && !outcome.getDelete().getNotApplied()));
     }
@@ -288,15 +287,14 @@ final class StringCommands {
         if (request.size() == 2) {
             return get(request);
         }
-        var expire = ExpireOperation.newBuilder().setKey(request.bytes(1)).setReturnValue(true);
         String option = request.word(2);
-        if (!option.equals("PERSIST")) {
-            KeyCommands.expires(expire, Expiry.read(request, option, 3));
-        }
-        requireNone(request.size() != (option.equals("PERSIST") ? 3 : 4));
-        return Plan.one(
-                request.step(1, Operation.newBuilder().setExpire(expire)),
-                outcome -> previous(
-                        outcome.getExpire().hasValue(), outcome.getExpire().getValue()));
+        boolean persists = option.equals("PERSIST");
+        var expiry = persists ? Expiry.NEVER : Expiry.read(request, option, 3);
+        requireNone(request.size() != (persists ? 3 : 4));
+        return KeyCommands.expire(
+                request,
+                ExpireOperation.newBuilder().setReturnValue(true),
+                expiry,
+                done -> previous(done.hasValue(), done.getValue()));
     }
 }

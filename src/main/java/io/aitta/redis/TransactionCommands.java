@@ -7,6 +7,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.redis.Client.Watched;
+import io.aitta.security.Caller;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,7 +24,7 @@ final class TransactionCommands {
 
     static Plan begin(Request request) {
         request.client.beginTransaction();
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     static Plan discard(Request request) {
@@ -31,17 +32,17 @@ final class TransactionCommands {
             throw new RedisException("ERR DISCARD without MULTI");
         }
         request.client.endTransaction();
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     static Plan unwatch(Request request) {
         request.client.unwatch();
-        return Plan.answered(Reply.OK);
+        return Reply.OK;
     }
 
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
     static Plan watch(Request request) {
-        var reads = request.steps(request::readKey).stream()
+        var reads = request.steps(request::readAbout).stream()
                 .collect(Collectors.groupingBy(step -> step.partition, LinkedHashMap::new, Collectors.toList()));
         return new Plan.Alone(() -> CompletableFuture.allOf(reads.values().stream()
                         .map(steps ->
@@ -66,32 +67,40 @@ final class TransactionCommands {
             throw new RedisException("ERR EXEC without MULTI");
         }
         var watched = client.watched();
-        boolean isSpoiled = client.isSpoiled();
+        boolean hasFailed = client.hasTransactionFailed();
         var commands = client.endTransaction();
-        if (isSpoiled) {
+        if (hasFailed) {
             throw new RedisException("EXECABORT Transaction discarded because of previous errors.");
         }
         String table = client.table;
-        var caller = client.caller;
+        Caller caller = client.caller;
         try {
-            return new Transaction(commands, watched).plan();
-        } catch (RuntimeException refused) {
-            // A queued SELECT or AUTH may have taken effect already.
+            var transaction = new Transaction(commands, watched);
+            String chosen = client.table;
+            Caller known = client.caller;
+            return transaction.plan(() -> {
+                // Later commands wait for EXEC only if a SELECT or AUTH is queued. Otherwise they may have changed the
+                // table or the caller since, and that change must stay.
+                if (!chosen.equals(table) || known != caller) {
+                    client.table = chosen;
+                    client.caller = known;
+                }
+            });
+        } finally {
+            // A queued SELECT or AUTH counts for the commands after it, but for later ones only if EXEC succeeds.
             client.table = table;
             client.caller = caller;
-            throw refused;
         }
     }
 
     /** Turns the queued commands into one operation, and its outcomes into their replies. */
     private static final class Transaction {
-        private final List<Part> parts = new ArrayList<>();
+        /** For each queued command its reply, or its steps. */
+        private final List<Plan> parts = new ArrayList<>();
+
         private final TransactionOperation.Builder operation = TransactionOperation.newBuilder();
         /** The partition of all keys; null until the first key is known. */
         private PartitionId partition;
-
-        /** A queued command. It has either steps or a reply; the other is null. */
-        private record Part(Plan.Keyed keyed, Reply reply) {}
 
         Transaction(List<Request> commands, Map<Watched, Long> watched) {
             watched.forEach((key, version) -> {
@@ -108,21 +117,20 @@ final class TransactionCommands {
             partition = one;
         }
 
-        private Part part(Request command) {
+        private Plan part(Request command) {
             Plan plan;
             try {
                 // A queued SELECT or AUTH before this command may have changed the client's permissions.
                 command.services.permissions().admit(command);
                 plan = command.command.handler().plan(command);
             } catch (RuntimeException refused) {
-                return new Part(null, error(refused));
+                return error(refused);
             }
-            if (plan instanceof Plan.Answered answered) {
-                return new Part(null, answered.reply());
+            if (plan instanceof Reply) {
+                return plan;
             }
             if (!(plan instanceof Plan.Keyed keyed) || !keyed.steps().stream().allMatch(Transaction::canBeIn)) {
-                String text = "ERR '" + command.command.name() + "' is not possible within a transaction";
-                return new Part(null, to -> to.error(text));
+                return Reply.error("ERR '" + command.command.name() + "' is not possible within a transaction");
             }
             for (Step step : keyed.steps()) {
                 isIn(step.partition);
@@ -133,7 +141,7 @@ final class TransactionCommands {
                     operation.addOperations(step.operation);
                 }
             }
-            return new Part(keyed, null);
+            return keyed;
         }
 
         /** Returns false for FLUSHDB and MSETNX, whose operations cannot be part of a transaction. */
@@ -142,31 +150,37 @@ final class TransactionCommands {
                     && step.operation.getTransaction().getComparesCount() == 0;
         }
 
-        Plan plan() {
-            if (partition == null) {
-                return Plan.answered(Reply.array(parts.stream().map(Part::reply).toList()));
-            }
+        /** @param succeeded called before the reply, unless a watched key has changed or the transaction has failed */
+        Plan plan(Runnable succeeded) {
             Request.requireFitting(operation);
-            var step = new Step(partition, Operation.newBuilder().setTransaction(operation));
-            return Plan.one(step, outcome -> {
-                var done = outcome.getTransaction();
-                return done.getSucceeded() ? replies(done.getOutcomesList()) : Reply.NIL_ARRAY;
+            var steps = partition == null
+                    ? List.<Step>of()
+                    : List.of(new Step(partition, Operation.newBuilder().setTransaction(operation)));
+            return new Plan.Keyed(steps, outcomes -> {
+                if (!outcomes.isEmpty() && !outcomes.get(0).getTransaction().getSucceeded()) {
+                    return Reply.NIL_ARRAY;
+                }
+                succeeded.run();
+                return replies(
+                        outcomes.isEmpty()
+                                ? List.of()
+                                : outcomes.get(0).getTransaction().getOutcomesList());
             });
         }
 
         private Reply replies(List<Outcome> outcomes) {
             var replies = new ArrayList<Reply>();
             int next = 0;
-            for (Part part : parts) {
-                if (part.keyed() == null) {
-                    replies.add(part.reply());
-                    continue;
+            for (Plan part : parts) {
+                if (part instanceof Plan.Keyed keyed) {
+                    int count = keyed.steps().stream()
+                            .mapToInt(Transaction::operations)
+                            .sum();
+                    replies.add(reply(keyed, outcomes.subList(next, next + count)));
+                    next += count;
+                } else {
+                    replies.add((Reply) part);
                 }
-                int count = part.keyed().steps().stream()
-                        .mapToInt(Transaction::operations)
-                        .sum();
-                replies.add(reply(part.keyed(), outcomes.subList(next, next + count)));
-                next += count;
             }
             return Reply.array(replies);
         }
@@ -183,17 +197,16 @@ final class TransactionCommands {
                     Plan.Keyed.requireDone(
                             plan.steps().get(Math.min(i, plan.steps().size() - 1)), outcomes.get(i));
                 }
-                return plan.then().apply(outcomes) instanceof Plan.Answered answered
-                        ? answered.reply()
-                        : to -> to.error("ERR the hash is too large to be read within a transaction");
+                return plan.then().apply(outcomes) instanceof Reply reply
+                        ? reply
+                        : Reply.error("ERR the hash is too large to be read within a transaction");
             } catch (RuntimeException failure) {
                 return error(failure);
             }
         }
 
         private static Reply error(RuntimeException failure) {
-            String text = RedisException.of(failure).getMessage();
-            return to -> to.error(text);
+            return Reply.error(RedisException.of(failure).getMessage());
         }
     }
 }

@@ -1,5 +1,5 @@
 /**
- * The Redis port: the same tables, spoken to with the Redis protocol. docs/REDIS.md lists the commands.
+ * The Redis port, which serves the same tables with the Redis protocol. docs/REDIS.md lists the commands.
  *
  * <p>Begin reading at {@link io.aitta.redis.RedisServer}, then {@link io.aitta.redis.CommandTable}.
  */

@@ -11,12 +11,7 @@ public final class AccessDenied extends RuntimeException {
     public enum Reason {
         NO_TOKEN,
         UNKNOWN_TOKEN,
-        PERMISSION_DENIED;
-
-        /** Returns whether the caller is unknown. */
-        public boolean isUnauthenticated() {
-            return this != PERMISSION_DENIED;
-        }
+        PERMISSION_DENIED
     }
 
     private final Reason reason;

@@ -29,10 +29,10 @@ public final class AuditLog {
      *
      * @param from the caller's address
      * @param action such as {@code grpc Admin/DropTable}
-     * @param detail the request as {@link #told} returns it. It is shortened, and special characters are replaced
+     * @param detail the request as {@link #text} returns it. It is shortened, and special characters are replaced
      * @param outcome {@code done}, or the reason of the failure
      */
-    public void ordered(String who, String from, String action, String detail, String outcome) {
+    public void requested(String who, String from, String action, String detail, String outcome) {
         log.info(
                 "ordered: who={} from={} action=\"{}\" outcome={} detail=\"{}\"",
                 who,
@@ -50,8 +50,11 @@ public final class AuditLog {
     }
 
     /** Returns an administrative request as one line of text. Such requests have no keys or values. */
-    public static String told(Message order) {
-        return TextFormat.printer().printToString(order).replaceAll("\\s+", " ").strip();
+    public static String text(Message request) {
+        return TextFormat.printer()
+                .printToString(request)
+                .replaceAll("\\s+", " ")
+                .strip();
     }
 
     /**

@@ -5,7 +5,7 @@ package io.aitta.security;
  * a stream is open. Thread-safe. The {@code require} methods throw {@link AccessDenied} if the check fails.
  */
 public interface Caller {
-    /** For the audit log. */
+    /** The name of the caller, for the audit log. */
     String name();
 
     /** Checks that the token is still valid. */

@@ -18,16 +18,13 @@ public record Grant(Role role, String tables) {
         }
     }
 
+    /** @param table a name, or {@link #ALL}, which only a grant for all tables covers */
     boolean covers(String table) {
         return tables.endsWith(ALL) ? table.startsWith(tables.substring(0, tables.length() - 1)) : table.equals(tables);
     }
 
-    boolean coversAll() {
-        return tables.equals(ALL);
-    }
-
     @Override
     public String toString() {
-        return coversAll() ? role.word() : role.word() + ":" + tables;
+        return tables.equals(ALL) ? role.word() : role.word() + ":" + tables;
     }
 }

@@ -21,19 +21,10 @@ public final class Holder {
         return name;
     }
 
+    /** @param table {@link Grant#ALL}: whether a role for all tables includes {@code role} */
     boolean may(Role role, String table) {
         for (Grant grant : grants) {
             if (grant.role().includes(role) && grant.covers(table)) {
-                return true;
-            }
-        }
-        return false;
-    }
-
-    /** Whether a role for all tables includes {@code role}. */
-    boolean mayEverywhere(Role role) {
-        for (Grant grant : grants) {
-            if (grant.role().includes(role) && grant.coversAll()) {
                 return true;
             }
         }

@@ -14,7 +14,7 @@ import scala.Option;
 public final class NodeTls implements SSLEngineProvider {
     private final Tls tls;
 
-    /** @param tls with authorities */
+    /** @param tls must have authorities */
     public NodeTls(Tls tls) {
         if (tls.files().authorities().isEmpty()) {
             throw new IllegalArgumentException("TLS between nodes needs authorities");
@@ -22,12 +22,15 @@ public final class NodeTls implements SSLEngineProvider {
         this.tls = tls;
     }
 
-    /** Encrypts a connection that another node has opened. The other side is checked when it is first read from. */
+    /** Encrypts a connection that another node has opened. The first read checks the certificate of that node. */
     public Socket accepted(Socket connection) throws IOException {
         return tls.serverSocket(connection);
     }
 
-    /** Encrypts a connection to another node, whose certificate must be for {@code host}. Checked when it is first written to. */
+    /**
+     * Encrypts a connection to another node. The first write checks the certificate of that node, which must be for
+     * {@code host}.
+     */
     public Socket opened(Socket connection, String host) throws IOException {
         return tls.clientSocket(connection, host);
     }

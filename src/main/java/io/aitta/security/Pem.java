@@ -1,9 +1,8 @@
 package io.aitta.security;
 
 import io.aitta.config.ConfigException;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
+import java.io.ByteArrayInputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -15,12 +14,10 @@ import java.security.spec.InvalidKeySpecException;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Base64;
 import java.util.List;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Reads certificates and keys in PEM format. Throws a {@link ConfigException} that names the file if it is invalid. */
 final class Pem {
-    private static final long MAX_BYTES = 1 << 20;
     private static final Pattern KEY =
             Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
     private static final List<String> ALGORITHMS = List.of("EC", "RSA", "EdDSA");
@@ -29,30 +26,22 @@ final class Pem {
 
     /** Returns at least one certificate. In a chain, the first one is the node's own. */
     static List<X509Certificate> certificates(Path file) {
-        checkSize(file);
-        try (InputStream in = Files.newInputStream(file)) {
-            var certificates = CertificateFactory.getInstance("X.509").generateCertificates(in).stream()
+        var pem = new ByteArrayInputStream(SecurityFile.read(file, "certificate"));
+        try {
+            var certificates = CertificateFactory.getInstance("X.509").generateCertificates(pem).stream()
                     .map(X509Certificate.class::cast)
                     .toList();
             if (certificates.isEmpty()) {
                 throw new ConfigException(file + " has no certificate; expected PEM, '-----BEGIN CERTIFICATE-----'");
             }
             return certificates;
-        } catch (IOException failure) {
-            throw unreadable(file, failure);
         } catch (CertificateException wrong) {
             throw new ConfigException(file + " is not a file of PEM certificates: " + wrong.getMessage(), wrong);
         }
     }
 
     static PrivateKey key(Path file) {
-        checkSize(file);
-        Matcher pem;
-        try {
-            pem = KEY.matcher(Files.readString(file));
-        } catch (IOException failure) {
-            throw unreadable(file, failure);
-        }
+        var pem = KEY.matcher(new String(SecurityFile.read(file, "private key"), StandardCharsets.ISO_8859_1));
         if (!pem.find()) {
             throw new ConfigException(file + " has no PKCS #8 key without a password ('-----BEGIN PRIVATE KEY-----');"
                     + " convert other keys with 'openssl pkcs8 -topk8 -nocrypt'");
@@ -77,19 +66,5 @@ final class Pem {
             }
         }
         throw new ConfigException(file + ": the key is damaged, or not one of " + String.join(", ", ALGORITHMS));
-    }
-
-    private static void checkSize(Path file) {
-        try {
-            if (Files.size(file) > MAX_BYTES) {
-                throw new ConfigException(file + ": a certificate or key has at most " + MAX_BYTES + " bytes");
-            }
-        } catch (IOException failure) {
-            throw unreadable(file, failure);
-        }
-    }
-
-    private static ConfigException unreadable(Path file, IOException failure) {
-        return new ConfigException(file + " cannot be read: " + failure, failure);
     }
 }

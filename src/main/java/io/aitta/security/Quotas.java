@@ -3,8 +3,6 @@ package io.aitta.security;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.config.ConfigException;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +23,6 @@ import java.util.function.LongSupplier;
  */
 public final class Quotas {
     private static final int MAX_LINES = 1_000;
-    private static final long MAX_BYTES = 1 << 20;
 
     private record Line(Grant tables, Optional<Quota> keys, Optional<Quota> bytes) {}
 
@@ -42,14 +39,7 @@ public final class Quotas {
 
     /** @throws ConfigException if the file cannot be read or has a wrong line; the message has the number of the line */
     public static Quotas read(Path file) {
-        try {
-            if (Files.size(file) > MAX_BYTES) {
-                throw new ConfigException(file + ": a quota file has at most " + MAX_BYTES + " bytes");
-            }
-            return new Quotas(parse(Files.readAllLines(file), file.toString(), System::nanoTime));
-        } catch (IOException failure) {
-            throw new ConfigException("the quota file " + file + " cannot be read: " + failure, failure);
-        }
+        return new Quotas(parse(SecurityFile.lines(file, "quota file"), file.toString(), System::nanoTime));
     }
 
     /** For tests, which have their own clock. */
@@ -64,20 +54,12 @@ public final class Quotas {
 
     private static List<Line> parse(List<String> text, String file, LongSupplier nanoTime) {
         var lines = new ArrayList<Line>();
-        for (int i = 0; i < text.size(); i++) {
-            String line = text.get(i).strip();
-            if (line.isEmpty() || line.startsWith("#")) {
-                continue;
+        SecurityFile.forEachEntry(text, file, line -> {
+            if (lines.size() == MAX_LINES) {
+                throw new IllegalArgumentException("more than " + MAX_LINES + " lines");
             }
-            try {
-                lines.add(line(line.split("\\s+"), nanoTime));
-            } catch (IllegalArgumentException | com.typesafe.config.ConfigException wrong) {
-                throw new ConfigException(file + ":" + (i + 1) + ": " + wrong.getMessage(), wrong);
-            }
-            if (lines.size() > MAX_LINES) {
-                throw new ConfigException(file + ": more than " + MAX_LINES + " lines");
-            }
-        }
+            lines.add(line(line.split("\\s+"), nanoTime));
+        });
         return List.copyOf(lines);
     }
 

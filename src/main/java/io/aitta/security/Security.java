@@ -50,7 +50,7 @@ public final class Security implements AutoCloseable {
             return thread;
         });
         long interval = settings.reloadInterval().toMillis();
-        timer.scheduleWithFixedDelay(this::look, interval, interval, TimeUnit.MILLISECONDS);
+        timer.scheduleWithFixedDelay(this::reloadChangedFiles, interval, interval, TimeUnit.MILLISECONDS);
         timer.scheduleWithFixedDelay(this::warn, 0, WARN_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
@@ -101,8 +101,8 @@ public final class Security implements AutoCloseable {
         return tls;
     }
 
-    private void look() {
-        watched.forEach(Watched::look);
+    private void reloadChangedFiles() {
+        watched.forEach(Watched::reloadIfChanged);
     }
 
     private void warn() {
@@ -123,10 +123,10 @@ public final class Security implements AutoCloseable {
         private final String what;
         private final List<Path> files;
         private final Runnable reload;
-        /** The files as they were when they were last read without an error. */
+        /** The {@link #stamp()} of the files when they were last read without an error. */
         private String stamp;
 
-        /** The files as they were when reading them failed; empty: it has not. */
+        /** The stamp of the files when reading them last failed; empty: it has not. */
         private String failed = "";
 
         Watched(String what, List<Path> files, Runnable reload) {
@@ -136,7 +136,7 @@ public final class Security implements AutoCloseable {
             this.stamp = stamp();
         }
 
-        void look() {
+        void reloadIfChanged() {
             String now = stamp();
             if (now.equals(stamp)) {
                 return;
@@ -147,7 +147,8 @@ public final class Security implements AutoCloseable {
                 failed = "";
                 log.info("Reloaded {}", what);
             } catch (RuntimeException wrong) {
-                // Tried again each time: the reason may be that the file cannot be read, which its stamp does not show.
+                // The next check tries again even if the stamp is the same: a file can become readable without a new
+                // stamp. The same error is logged only once.
                 if (now.equals(failed)) {
                     return;
                 }

@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param authorities the other side must present a certificate of one of these; absent: it presents none
  */
 public record TlsFiles(Path certificate, Path key, Optional<Path> authorities) {
-    /** @return empty if the section says nothing */
+    /** @return empty if the section sets none of the files */
     static Optional<TlsFiles> read(ConfigSection section, String name, boolean mutual) {
         String certificate = section.string("certificate");
         String key = section.string("key");

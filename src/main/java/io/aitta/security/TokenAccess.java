@@ -82,21 +82,16 @@ public final class TokenAccess implements Access {
         public void require(Role role, String table) {
             var holder = holder();
             if (!holder.may(role, table)) {
-                throw denied(holder, "'" + role.word() + "' for the table '" + shortened(table) + "'");
+                String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + shortened(table) + "'";
+                throw new AccessDenied(
+                        Reason.PERMISSION_DENIED,
+                        "the token of '" + holder.name() + "' lacks the role '" + role.word() + "' for " + where);
             }
         }
 
         @Override
         public void requireEverywhere(Role role) {
-            var holder = holder();
-            if (!holder.mayEverywhere(role)) {
-                throw denied(holder, "'" + role.word() + "' for all tables");
-            }
-        }
-
-        private static AccessDenied denied(Holder holder, String needed) {
-            return new AccessDenied(
-                    Reason.PERMISSION_DENIED, "the token of '" + holder.name() + "' lacks the role " + needed);
+            require(role, Grant.ALL);
         }
 
         private static String shortened(String table) {

@@ -1,8 +1,6 @@
 package io.aitta.security;
 
 import io.aitta.config.ConfigException;
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +23,6 @@ public final class TokenFile {
     /** The limit is needed because the token of every request is compared with all tokens. */
     static final int MAX_TOKENS = 1_000;
 
-    private static final long MAX_BYTES = 1 << 20;
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._-]{0,63}");
 
     private final List<Holder> holders;
@@ -36,38 +33,21 @@ public final class TokenFile {
 
     /** @throws ConfigException if the file cannot be read or is invalid. It names the wrong line, but never contains a hash */
     public static TokenFile read(Path file) {
-        List<String> lines;
-        try {
-            if (Files.size(file) > MAX_BYTES) {
-                throw new ConfigException(file + ": a token file has at most " + MAX_BYTES + " bytes");
-            }
-            lines = Files.readAllLines(file);
-        } catch (IOException failure) {
-            throw new ConfigException("the token file " + file + " cannot be read: " + failure, failure);
-        }
-        return parse(lines, file.toString());
+        return parse(SecurityFile.lines(file, "token file"), file.toString());
     }
 
     static TokenFile parse(List<String> lines, String file) {
         var holders = new ArrayList<Holder>();
-        for (int i = 0; i < lines.size(); i++) {
-            String line = lines.get(i).strip();
-            if (line.isEmpty() || line.startsWith("#")) {
-                continue;
+        SecurityFile.forEachEntry(lines, file, line -> {
+            var holder = holder(line);
+            if (holders.stream().anyMatch(holder::hasDigestOf)) {
+                throw new IllegalArgumentException("the token of '" + holder.name() + "' is listed twice");
             }
-            try {
-                var holder = holder(line);
-                if (holders.stream().anyMatch(holder::hasDigestOf)) {
-                    throw new IllegalArgumentException("the token of '" + holder.name() + "' is listed twice");
-                }
-                holders.add(holder);
-            } catch (IllegalArgumentException wrong) {
-                throw new ConfigException(file + ":" + (i + 1) + ": " + wrong.getMessage(), wrong);
+            if (holders.size() == MAX_TOKENS) {
+                throw new IllegalArgumentException("more than " + MAX_TOKENS + " tokens");
             }
-            if (holders.size() > MAX_TOKENS) {
-                throw new ConfigException(file + ": more than " + MAX_TOKENS + " tokens");
-            }
-        }
+            holders.add(holder);
+        });
         if (holders.isEmpty()) {
             throw new ConfigException(
                     file + " has no tokens, so every request would be refused; create one with 'aitta token create'");

@@ -27,9 +27,9 @@ final class ChangeRows {
     }
 
     /** Empty if changes after {@code afterIndex} are not all kept. */
-    static Optional<ReplicaStore.Changes> read(Moment moment, long afterIndex, KeySpan span, int maxBytes)
+    static Optional<ReplicaStore.Changes> read(RowSnapshot snapshot, long afterIndex, KeySpan span, int maxBytes)
             throws RocksDBException {
-        if (afterIndex < moment.mark().getChangesAfter()) {
+        if (afterIndex < snapshot.mark().getChangesAfter()) {
             return Optional.empty();
         }
         var entries = new ArrayList<ReplicaStore.Changed>();
@@ -37,27 +37,27 @@ final class ChangeRows {
         long lookedAtBytes = 0;
         int lookedAtRows = 0;
         long lookedAtTo = afterIndex;
-        for (moment.seek(RowKeys.CHANGES, RowKeys.changes(afterIndex + 1));
-                moment.isAt(RowKeys.CHANGES);
-                moment.next()) {
-            boolean isEnough = !entries.isEmpty() && bytes >= maxBytes
-                    || lookedAtBytes >= LOOKED_AT_BYTES
-                    || lookedAtRows >= LOOKED_AT_ROWS;
-            if (isEnough) {
+        for (snapshot.seek(RowKeys.CHANGES, RowKeys.changes(afterIndex + 1));
+                snapshot.isAt(RowKeys.CHANGES);
+                snapshot.next()) {
+            var row = snapshot.value();
+            long index = RowKeys.changesIn(snapshot.row());
+            var inside = new ReplicaStore.Changed(index, decode(row)).within(span);
+            boolean isInside = inside.changes().getChangesCount() > 0;
+            bytes += isInside ? inside.changes().getSerializedSize() : 0;
+            boolean isTooMuch = isInside && !entries.isEmpty() && bytes > maxBytes;
+            if (isTooMuch || lookedAtBytes >= LOOKED_AT_BYTES || lookedAtRows >= LOOKED_AT_ROWS) {
                 return Optional.of(new ReplicaStore.Changes(entries, lookedAtTo));
             }
-            var row = moment.value();
-            lookedAtTo = RowKeys.changesIn(moment.row());
+            if (isInside) {
+                entries.add(inside);
+            }
+            lookedAtTo = index;
             lookedAtBytes += row.length;
             lookedAtRows++;
-            var inside = new ReplicaStore.Changed(lookedAtTo, decode(row)).within(span);
-            if (inside.changes().getChangesCount() > 0) {
-                entries.add(inside);
-                bytes += inside.changes().getSerializedSize();
-            }
         }
         return Optional.of(new ReplicaStore.Changes(
-                entries, Math.max(afterIndex, moment.mark().getAppliedIndex())));
+                entries, Math.max(afterIndex, snapshot.mark().getAppliedIndex())));
     }
 
     private static StoredChanges decode(byte[] row) {

@@ -48,35 +48,27 @@ public final class DiskWatch implements AutoCloseable {
 
     private boolean isNearReserve;
 
-    private DiskWatch(
+    /**
+     * Begins to check.
+     *
+     * @param directories the directories that are written to
+     * @param leastSpaceBytes a disk with less free space counts as full
+     * @param reserveBytes nothing should be added to a disk with less free space
+     * @param listener called after every check, on the watch's thread; must not block
+     */
+    public DiskWatch(
             RocksStore store,
             List<Path> directories,
             long leastSpaceBytes,
             long reserveBytes,
             Consumer<DiskRoom> listener) {
         this.store = store;
-        this.directories = directories;
+        this.directories = List.copyOf(directories);
         this.leastSpaceBytes = leastSpaceBytes;
         this.reserveBytes = reserveBytes;
         this.listener = listener;
         thread.setDaemon(true);
-    }
-
-    /**
-     * @param directories the directories that are written to
-     * @param leastSpaceBytes a disk with less free space counts as full
-     * @param reserveBytes nothing should be added to a disk with less free space
-     * @param listener called after every check, on the watch's thread; must not block
-     */
-    public static DiskWatch start(
-            RocksStore store,
-            List<Path> directories,
-            long leastSpaceBytes,
-            long reserveBytes,
-            Consumer<DiskRoom> listener) {
-        var watch = new DiskWatch(store, List.copyOf(directories), leastSpaceBytes, reserveBytes, listener);
-        watch.thread.start();
-        return watch;
+        thread.start();
     }
 
     /** The present problem with the disks; empty if none is known. Never blocks. */
@@ -111,8 +103,17 @@ public final class DiskWatch implements AutoCloseable {
             }
             withoutSpace = lookForSpace();
             lookingSinceNanos = null;
-            listener.accept(room);
+            tellListener();
             LockSupport.parkNanos(isNearReserve ? SHORT_INTERVAL_NANOS : INTERVAL_NANOS);
+        }
+    }
+
+    private void tellListener() {
+        try {
+            listener.accept(room);
+        } catch (RuntimeException | Error e) {
+            // For example, the system may not allow any more threads. Nobody would start this thread again.
+            LOG.error("The state of the disks could not be passed on; trying again after the next check", e);
         }
     }
 

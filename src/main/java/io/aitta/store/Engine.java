@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.EnumSet;
@@ -12,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
 import org.rocksdb.CompressionType;
@@ -214,25 +214,24 @@ final class Engine {
         return rows;
     }
 
-    /** The caller must close the iterator, inside the gate. */
-    RocksIterator newIterator() {
-        return db.newIterator(readOptions);
+    /** Looks at a row, and tells whether to go on. */
+    @FunctionalInterface
+    interface Visitor {
+        boolean visit(RocksIterator row) throws RocksDBException;
     }
 
     /**
      * Visits the rows of a range in their order. Rows behind the range cost nothing. Without an end, the iterator would skip all
      * removed rows there until it finds an existing one.
      *
-     * @param visitor returns whether to continue
      * @return whether the visitor has stopped before the end of the range
      */
-    boolean visit(ReadOptions options, byte[] from, byte[] to, Predicate<RocksIterator> visitor)
-            throws RocksDBException {
+    boolean visit(ReadOptions options, byte[] from, byte[] to, Visitor visitor) throws RocksDBException {
         try (var end = new Slice(to);
                 var bounded = new ReadOptions(options).setIterateUpperBound(end);
                 var rows = db.newIterator(bounded)) {
             for (rows.seek(from); rows.isValid(); rows.next()) {
-                if (!visitor.test(rows)) {
+                if (!visitor.visit(rows)) {
                     return true;
                 }
             }
@@ -301,6 +300,26 @@ final class Engine {
             long done = db.getLongProperty("rocksdb.num-snapshots") == 0 ? changes : 0;
             flush();
             reclaimer.reclaimAll(() -> compactedAt = done);
+        }
+    }
+
+    /** Work with ranges of keys. */
+    @FunctionalInterface
+    interface OnRanges<T> {
+        T run(List<Range> ranges) throws RocksDBException;
+    }
+
+    /** Does work with the ranges between neighbours in a list of keys. The ranges exist only meanwhile. */
+    static <T> T between(List<byte[]> keys, OnRanges<T> work) throws RocksDBException {
+        var bounds = keys.stream().map(Slice::new).toList();
+        try {
+            var ranges = new ArrayList<Range>();
+            for (int i = 1; i < bounds.size(); i++) {
+                ranges.add(new Range(bounds.get(i - 1), bounds.get(i)));
+            }
+            return work.run(ranges);
+        } finally {
+            bounds.forEach(Slice::close);
         }
     }
 

@@ -5,7 +5,6 @@ import io.aitta.core.kv.KvReader.Expiring;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,7 +16,7 @@ import org.rocksdb.WriteBatch;
  * The rows that store when each key expires, and the position of the first one. Entries are removed from the front. Without the
  * remembered position, every search would have to skip all removed rows that are not compacted yet.
  *
- * <p>Used by one thread at a time, except {@link #isLoaded} and {@link #next}.
+ * <p>Used by one thread at a time, except {@link #isExact} and {@link #next}.
  */
 final class ExpiryIndex {
     private static final Comparator<Expiring> ORDER = Comparator.comparingLong(Expiring::expiresAtMillis)
@@ -25,64 +24,53 @@ final class ExpiryIndex {
 
     private static final byte[] NOTHING = {};
 
-    /** No entry comes before this one; null: there are none. Meaningless unless loaded. */
+    /** No entry comes before this one. Null: there are no entries, or the first one was not looked for yet. */
     private volatile Expiring earliest;
+    /** Whether {@link #earliest} is the first entry, and not one that was removed since. */
+    private volatile boolean exact;
 
-    private volatile boolean loaded;
-
-    /** The due entries that were given to the current log entry; null if it did not ask for them. */
-    private Due told;
-
-    /** @param following the first entry after these; null: there is none */
-    private record Due(List<Expiring> entries, Expiring following) {}
-
-    void load(Moment moment) throws RocksDBException {
-        moment.seek(RowKeys.EXPIRY, ByteString.EMPTY);
-        earliest = here(moment);
-        loaded = true;
-    }
-
-    /** Called after rows were replaced. The index must then be loaded again. */
+    /** Called after rows were replaced. */
     void forget() {
-        loaded = false;
+        exact = false;
+        earliest = null;
     }
 
-    boolean isLoaded() {
-        return loaded;
+    boolean isExact() {
+        return exact;
     }
 
+    /** Looks for the first entry. It is not before the one that was the first before, so no removed rows are skipped twice. */
+    void find(RowSnapshot snapshot) throws RocksDBException {
+        snapshot.seek(RowKeys.EXPIRY, earliest == null ? ByteString.EMPTY : RowKeys.expiry(earliest));
+        earliest = here(snapshot);
+        exact = true;
+    }
+
+    /** When the first entry expires, if it {@link #isExact}. */
     OptionalLong next() {
         var now = earliest;
         return now == null ? OptionalLong.empty() : OptionalLong.of(now.expiresAtMillis());
     }
 
-    /** Forgets the due entries of an earlier log entry that was not written. */
-    void beginEntry() {
-        told = null;
-    }
-
-    boolean isDue(long nowMillis) {
+    boolean mayBeDue(long nowMillis) {
         var first = earliest;
-        return first != null && first.expiresAtMillis() <= nowMillis;
+        return !exact || first != null && first.expiresAtMillis() <= nowMillis;
     }
 
-    List<Expiring> due(Moment moment, long nowMillis, int limit) throws RocksDBException {
+    List<Expiring> due(RowSnapshot snapshot, long nowMillis, int limit) throws RocksDBException {
+        find(snapshot);
         var entries = new ArrayList<Expiring>();
-        moment.seek(RowKeys.EXPIRY, RowKeys.expiry(earliest));
-        var entry = here(moment);
+        var entry = earliest;
         while (entry != null && entry.expiresAtMillis() <= nowMillis && entries.size() < limit) {
             entries.add(entry);
-            moment.next();
-            entry = here(moment);
-        }
-        if (told == null || told.entries.size() < entries.size()) {
-            told = new Due(entries, entry);
+            snapshot.next();
+            entry = here(snapshot);
         }
         return entries;
     }
 
-    private static Expiring here(Moment moment) throws RocksDBException {
-        return moment.isAt(RowKeys.EXPIRY) ? RowKeys.expiryIn(moment.row()) : null;
+    private static Expiring here(RowSnapshot snapshot) throws RocksDBException {
+        return snapshot.isAt(RowKeys.EXPIRY) ? RowKeys.expiryIn(snapshot.row()) : null;
     }
 
     /** Adds the index's part to the rows that an entry writes. */
@@ -98,22 +86,16 @@ final class ExpiryIndex {
 
     /** Called when the rows are written. */
     void written(List<Expiring> unindexed, List<Expiring> indexed) {
-        if (!loaded) {
-            return;
-        }
-        var first = earliest;
-        if (told != null) {
-            var removed = new HashSet<>(unindexed);
-            first = told.entries.stream()
-                    .filter(entry -> !removed.contains(entry))
-                    .findFirst()
-                    .orElse(told.following);
-            told = null;
+        if (!unindexed.isEmpty()) {
+            exact = false;
         }
         for (Expiring entry : indexed) {
-            first = first == null || ORDER.compare(entry, first) < 0 ? entry : first;
+            // Before the first search, nothing is known of the other entries, so this one may not be the first.
+            boolean isOnlyEntry = earliest == null && exact;
+            if (isOnlyEntry || earliest != null && ORDER.compare(entry, earliest) < 0) {
+                earliest = entry;
+            }
         }
-        earliest = first;
     }
 
     /** The entries that the index gets for these writes. */

@@ -68,7 +68,10 @@ final class FieldRows {
                         engine.newest(),
                         RowKeys.fieldsStart(slot, generation, all),
                         RowKeys.fieldsEnd(slot, generation, all),
-                        field -> remove(rows, field.key()));
+                        field -> {
+                            rows.delete(field.key());
+                            return true;
+                        });
             }
             for (var write : hash.getValue().writes().entrySet()) {
                 var row = row(generation, key, write.getKey());
@@ -82,13 +85,6 @@ final class FieldRows {
                 }
             }
         }
-    }
-
-    private boolean remove(WriteBatch rows, byte[] row) {
-        return engine.gate().inside("remove a field", () -> {
-            rows.delete(row);
-            return true;
-        });
     }
 
     private byte[] row(int generation, ByteString key, ByteString name) {

@@ -3,10 +3,7 @@ package io.aitta.store;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.List;
-import org.rocksdb.Range;
 import org.rocksdb.RocksDBException;
-import org.rocksdb.Slice;
 
 /**
  * The sizes of the changes that are kept for watchers, in pieces. Only whole pieces are removed, so that there is one removal
@@ -32,32 +29,19 @@ final class KeptChanges {
 
     /** Divides the stored changes into pieces with equal numbers of entries. RocksDB estimates their sizes. */
     void find(Engine engine, int slot, int generation, long changesAfter, long appliedIndex) throws RocksDBException {
-        var slices = new ArrayList<Slice>();
-        try {
-            var ranges = new ArrayList<Range>();
-            var ends = new ArrayList<Long>();
-            long entries = appliedIndex - changesAfter;
-            long begin = changesAfter;
-            for (int i = 1; i <= PIECES_FOUND; i++) {
-                long end = changesAfter + entries * i / PIECES_FOUND;
-                slices.add(new Slice(RowKeys.row(slot, generation, RowKeys.CHANGES, RowKeys.changes(begin + 1))));
-                slices.add(new Slice(RowKeys.row(slot, generation, RowKeys.CHANGES, RowKeys.changes(end + 1))));
-                ranges.add(new Range(slices.get(slices.size() - 2), slices.get(slices.size() - 1)));
-                ends.add(end);
-                begin = end;
-            }
-            begin(ends, engine.approximateSizes(ranges));
-        } finally {
-            slices.forEach(Slice::close);
+        var ends = new ArrayList<Long>();
+        var keys = new ArrayList<byte[]>();
+        for (int i = 0; i <= PIECES_FOUND; i++) {
+            long end = changesAfter + (appliedIndex - changesAfter) * i / PIECES_FOUND;
+            ends.add(end);
+            keys.add(RowKeys.row(slot, generation, RowKeys.CHANGES, RowKeys.changes(end + 1)));
         }
-    }
-
-    private void begin(List<Long> ends, long[] sizes) {
+        long[] sizes = Engine.between(keys, engine::approximateSizes);
         pieces = new ArrayDeque<>();
         bytes = 0;
         growingBytes = 0;
         for (int i = 0; i < sizes.length; i++) {
-            pieces.add(new Piece(ends.get(i), sizes[i]));
+            pieces.add(new Piece(ends.get(i + 1), sizes[i]));
             bytes += sizes[i];
         }
     }

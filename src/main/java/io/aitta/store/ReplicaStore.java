@@ -63,7 +63,7 @@ public interface ReplicaStore {
 
     /**
      * The next time when a key may expire, by the expiry index. It may be too early. Empty if no key will expire. Cheap, except
-     * for the first call after an opening or a full copy.
+     * for the first call after an opening, a full copy or a removal of expired keys.
      */
     OptionalLong nextExpiryMillis();
 
@@ -73,8 +73,8 @@ public interface ReplicaStore {
      *
      * <p>If a removed range is larger than the span, only its part in the span is returned.
      *
-     * @param maxBytes approximate maximum size; the changes of one entry are never divided. The result may be smaller or empty
-     *     although more changes follow, because the number of entries that one call reads is limited
+     * @param maxBytes maximum size. Only the changes of a single entry, which are never divided, may be larger. The result may be
+     *     smaller or empty although more changes follow, because the number of entries that one call reads is limited
      * @return empty if changes after {@code afterIndex} are no longer kept: see {@link #changesAfter}
      */
     Optional<Changes> changes(long afterIndex, KeySpan span, int maxBytes);
@@ -88,16 +88,13 @@ public interface ReplicaStore {
      */
     void trimChanges(long keepBytes);
 
-    /** A consistent snapshot of all rows. It can be read in chunks while further entries are applied. Must be closed. */
-    Snapshot snapshot();
-
     /**
-     * Begins a staging area next to the live data, to which a snapshot is copied. There is only one: a new one discards the
+     * Begins a staging area next to the live data, to which a view is copied. There is only one: a new one discards the
      * previous one.
      */
     Staging stage();
 
-    /** The keys and values of one moment. Not thread-safe. */
+    /** The rows of one moment. Not thread-safe. */
     interface View extends AutoCloseable {
         /** The replica's mark at that moment. */
         ReplicaMark mark();
@@ -137,6 +134,22 @@ public interface ReplicaStore {
          */
         Optional<Changes> changes(long afterIndex, int maxBytes);
 
+        /**
+         * Reads all rows, of every kind, to copy them to another node.
+         *
+         * @param afterRow null: begin with the first row; otherwise the {@link Chunk#lastRow()} of the previous chunk. The same
+         *     argument gives the same chunk again, so that an interrupted transfer can continue
+         * @param maxBytes approximate maximum size; at least one row is returned, however large
+         */
+        Chunk next(byte[] afterRow, int maxBytes);
+
+        /**
+         * Adds the next rows to a digest, about {@code maxBytes} of them. Must not be mixed with the other methods.
+         *
+         * @return false if all rows have been read
+         */
+        boolean readInto(ContentDigest digest, int maxBytes);
+
         @Override
         void close();
     }
@@ -150,7 +163,7 @@ public interface ReplicaStore {
 
     /**
      * @param next the {@code after} of the next page; null if no rows follow. A page without rows may have a {@code next},
-     *     because the number of rows that one call skips is limited
+     *     because one call skips and reads a limited number of rows
      */
     record Page(List<Row> rows, ByteString next) {}
 
@@ -182,32 +195,8 @@ public interface ReplicaStore {
         }
     }
 
-    /** A consistent snapshot of a replica. Not thread-safe. */
-    interface Snapshot extends AutoCloseable {
-        ReplicaMark mark();
-
-        /**
-         * The rows after {@code afterRow}.
-         *
-         * @param afterRow null: begin with the first row; otherwise the {@link Chunk#lastRow()} of the previous chunk. The same
-         *     argument gives the same chunk again, so that an interrupted transfer can continue
-         * @param maxBytes approximate maximum size; at least one row is returned, however large
-         */
-        Chunk next(byte[] afterRow, int maxBytes);
-
-        /**
-         * Adds the next rows to a digest, about {@code maxBytes} of them. Must not be mixed with {@link #next}.
-         *
-         * @return false if all rows have been read
-         */
-        boolean readInto(ContentDigest digest, int maxBytes);
-
-        @Override
-        void close();
-    }
-
     /**
-     * Some rows of a snapshot.
+     * Some rows of a view.
      *
      * @param rows an opaque encoding for {@link Staging#write(byte[])}
      * @param lastRow the row after which to continue; null if {@code isLast} and there are no rows

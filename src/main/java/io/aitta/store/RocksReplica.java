@@ -41,7 +41,7 @@ final class RocksReplica implements ReplicaStore {
     private final PartitionId partition;
     private final int slot;
     private final Engine engine;
-    private final Set<Moment> openMoments;
+    private final Set<RowSnapshot> openSnapshots;
     private final StampedLock rows = new StampedLock();
     private volatile ReplicaMark mark;
     private volatile boolean dropped;
@@ -51,7 +51,7 @@ final class RocksReplica implements ReplicaStore {
     private volatile Copy staging;
 
     private final ExpiryIndex expiry = new ExpiryIndex();
-    /** Held while the mark changes, by applying and trimming. */
+    /** Held while the mark changes, by applying and trimming, and while a copy is staged. */
     private final ReentrantLock marking = new ReentrantLock();
     /** Guarded by {@link #marking}. */
     private final KeptChanges kept = new KeptChanges();
@@ -85,23 +85,23 @@ final class RocksReplica implements ReplicaStore {
         @Override
         public List<Expiring> expired(long nowMillis, int limit) {
             return engine.gate().inside("read what has expired", () -> {
-                loadExpiry();
-                if (!expiry.isDue(nowMillis)) {
+                if (!expiry.mayBeDue(nowMillis)) {
                     return List.of();
                 }
-                try (var moment = moment()) {
-                    return expiry.due(moment, nowMillis, limit);
+                try (var snapshot = rowSnapshot()) {
+                    return expiry.due(snapshot, nowMillis, limit);
                 }
             });
         }
     };
 
     /** Called inside the gate. Removes what an unfinished staging left. */
-    RocksReplica(PartitionId partition, int slot, Engine engine, Set<Moment> openMoments) throws RocksDBException {
+    RocksReplica(PartitionId partition, int slot, Engine engine, Set<RowSnapshot> openSnapshots)
+            throws RocksDBException {
         this.partition = partition;
         this.slot = slot;
         this.engine = engine;
-        this.openMoments = openMoments;
+        this.openSnapshots = openSnapshots;
         this.fields = new FieldRows(engine, slot);
         var row = engine.get(RowKeys.mark(slot));
         mark = row == null ? NOTHING_APPLIED : Rows.parse(ReplicaMark.parser(), row);
@@ -138,7 +138,6 @@ final class RocksReplica implements ReplicaStore {
             var table = sessions();
             // Until the write has succeeded, the table is ahead of the disk.
             sessions = null;
-            expiry.beginEntry();
             var effects = Applier.apply(batch, mark.getTimestampMillis(), mark.getRevision(), table, reader);
             next.setTimestampMillis(effects.timestampMillis())
                     .setRevision(effects.revision())
@@ -155,9 +154,8 @@ final class RocksReplica implements ReplicaStore {
         try (var rows = new WriteBatch()) {
             for (KeySpan span : effects.removals()) {
                 if (!span.isEmpty()) {
-                    // This takes a single row, however much is removed. Reads must check all such rows until they are
-                    // compacted,
-                    // so they suit a few large spans, not many small ones.
+                    // This writes a single row, however much is removed. Reads must check all such rows until they
+                    // are compacted, so they suit a few large spans, not many small ones.
                     rows.deleteRange(
                             RowKeys.row(slot, generation, RowKeys.VALUE, span.from()),
                             RowKeys.valuesEnd(slot, generation, span));
@@ -242,9 +240,11 @@ final class RocksReplica implements ReplicaStore {
     private SessionTable sessions() throws RocksDBException {
         if (sessions == null) {
             var stored = new HashMap<ByteString, StoredSession>();
-            try (var moment = moment()) {
-                for (moment.seek(RowKeys.SESSION, ByteString.EMPTY); moment.isAt(RowKeys.SESSION); moment.next()) {
-                    stored.put(moment.row(), Rows.parse(StoredSession.parser(), moment.value()));
+            try (var snapshot = rowSnapshot()) {
+                for (snapshot.seek(RowKeys.SESSION, ByteString.EMPTY);
+                        snapshot.isAt(RowKeys.SESSION);
+                        snapshot.next()) {
+                    stored.put(snapshot.row(), Rows.parse(StoredSession.parser(), snapshot.value()));
                 }
             }
             sessions = new SessionTable(stored, mark.getSessionFloorMillis());
@@ -282,8 +282,8 @@ final class RocksReplica implements ReplicaStore {
      */
     private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis) throws RocksDBException {
         int generation = mark.getGeneration();
-        var moment = engine.db().getSnapshot();
-        try (var options = new ReadOptions().setSnapshot(moment)) {
+        var snapshot = engine.db().getSnapshot();
+        try (var options = new ReadOptions().setSnapshot(snapshot)) {
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             for (GetOperation get : gets) {
                 var key = get.getKey();
@@ -295,7 +295,7 @@ final class RocksReplica implements ReplicaStore {
             }
             return outcomes;
         } finally {
-            engine.db().releaseSnapshot(moment);
+            engine.db().releaseSnapshot(snapshot);
         }
     }
 
@@ -306,35 +306,33 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public View view() {
-        return changing("begin a view", () -> new RocksView(engine.gate(), openMoment(), openMoments::remove));
+        return changing("begin a view", () -> {
+            var snapshot = new RowSnapshot(engine, slot, true);
+            openSnapshots.add(snapshot);
+            return new RocksView(engine.gate(), snapshot, openSnapshots::remove);
+        });
     }
 
     @Override
     public Estimate estimate(KeySpan span, long nowMillis) {
         return changing("estimate a size", () -> {
-            try (var moment = moment()) {
-                return SpanEstimate.of(engine, slot, moment, span, nowMillis);
+            try (var snapshot = rowSnapshot()) {
+                return SpanEstimate.of(engine, slot, snapshot, span, nowMillis);
             }
         });
     }
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        if (!expiry.isLoaded()) {
-            marking("read what expires next", () -> {
-                loadExpiry();
-                return null;
-            });
+        if (expiry.isExact()) {
+            return expiry.next();
         }
-        return expiry.next();
-    }
-
-    private void loadExpiry() throws RocksDBException {
-        if (!expiry.isLoaded()) {
-            try (var moment = moment()) {
-                expiry.load(moment);
+        return marking("read what expires next", () -> {
+            try (var snapshot = rowSnapshot()) {
+                expiry.find(snapshot);
             }
-        }
+            return expiry.next();
+        });
     }
 
     @Override
@@ -344,8 +342,8 @@ final class RocksReplica implements ReplicaStore {
             if (afterIndex >= now.getAppliedIndex()) {
                 return Optional.of(new Changes(List.of(), afterIndex));
             }
-            try (var moment = moment()) {
-                return ChangeRows.read(moment, afterIndex, span, maxBytes);
+            try (var snapshot = rowSnapshot()) {
+                return ChangeRows.read(snapshot, afterIndex, span, maxBytes);
             }
         });
     }
@@ -383,26 +381,14 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    @Override
-    public Snapshot snapshot() {
-        return changing("begin a snapshot", () -> new RocksView(engine.gate(), openMoment(), openMoments::remove));
-    }
-
-    /** A moment that stays open until its owner or the store closes it. */
-    private Moment openMoment() throws RocksDBException {
-        var moment = new Moment(engine, slot, true);
-        openMoments.add(moment);
-        return moment;
-    }
-
-    /** A moment that is closed soon. */
-    private Moment moment() throws RocksDBException {
-        return new Moment(engine, slot, false);
+    /** A snapshot that is closed soon. */
+    private RowSnapshot rowSnapshot() throws RocksDBException {
+        return new RowSnapshot(engine, slot, false);
     }
 
     @Override
     public Staging stage() {
-        return changing("begin to stage a snapshot", () -> {
+        return marking("begin to stage a snapshot", () -> {
             if (staging != null) {
                 removeRange(stagedStart(), stagedEnd());
             }
@@ -418,7 +404,8 @@ final class RocksReplica implements ReplicaStore {
         @Override
         public void write(Chunk chunk) {
             var copied = Rows.rowsIn(chunk);
-            changing("write a part of a snapshot", () -> {
+            // Another staging may begin at any time. It must not find rows of this one later.
+            marking("write a part of a snapshot", () -> {
                 requireCurrent();
                 var prefix = stagedStart();
                 try (var changes = new WriteBatch()) {
@@ -449,6 +436,8 @@ final class RocksReplica implements ReplicaStore {
                 switchTo(of.toBuilder()
                         .setRecordVersion(Rows.RECORD_VERSION)
                         .setGeneration(old + 1)
+                        // The source may have begun to remove its replica.
+                        .clearLeaving()
                         .build());
                 engine.flush();
                 engine.reclaim(oldStart, oldEnd);
@@ -458,7 +447,7 @@ final class RocksReplica implements ReplicaStore {
 
         @Override
         public void discard() {
-            changing("discard a snapshot", () -> {
+            marking("discard a snapshot", () -> {
                 if (staging == this) {
                     removeRange(stagedStart(), stagedEnd());
                     staging = null;

@@ -3,17 +3,13 @@ package io.aitta.store;
 import io.aitta.core.PartitionId;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import org.rocksdb.Range;
 import org.rocksdb.RocksDBException;
-import org.rocksdb.Slice;
 import org.rocksdb.WriteBatch;
 
 /**
@@ -28,7 +24,7 @@ public final class RocksStore implements Store {
 
     private final Engine engine;
     private final Map<PartitionId, RocksReplica> replicas = new ConcurrentHashMap<>();
-    private final Set<Moment> openMoments = ConcurrentHashMap.newKeySet();
+    private final Set<RowSnapshot> openSnapshots = ConcurrentHashMap.newKeySet();
     private int nextSlot = 1;
 
     private RocksStore(Engine engine) {
@@ -36,11 +32,11 @@ public final class RocksStore implements Store {
     }
 
     /**
-     * Opens the store in a directory, which is made if it is not there.
+     * Opens the store in a directory, which is created if it does not exist.
      *
-     * @param blockCacheBytes memory for what is read, above 0
-     * @param writeBufferBytes memory for what is written until it is flushed, above 0; the larger, the fewer flushes
-     * @throws StoreException if the directory cannot be used, another process or store uses it, or what is in it is damaged
+     * @param blockCacheBytes memory for blocks that were read, above 0
+     * @param writeBufferBytes memory for writes that are not flushed yet, above 0
+     * @throws StoreException if the directory cannot be used, is in use, or holds a damaged store
      */
     public static RocksStore open(Path directory, long blockCacheBytes, long writeBufferBytes) {
         if (blockCacheBytes <= 0 || writeBufferBytes <= 0) {
@@ -79,19 +75,14 @@ public final class RocksStore implements Store {
                     + " only. Run the release that wrote it, export the tables, and import them into a new cluster");
         }
         nextSlot = toInt(engine.get(RowKeys.NEXT_SLOT));
-        try (var names = engine.newIterator()) {
-            names.seek(RowKeys.namesStart());
-            while (names.isValid() && Arrays.compareUnsigned(names.key(), RowKeys.namesEnd()) < 0) {
-                add(PartitionId.parse(RowKeys.nameIn(names.key())), toInt(names.value()));
-                names.next();
-            }
-            // An iterator that failed looks like one at its end.
-            names.status();
-        }
+        engine.visit(engine.newest(), RowKeys.namesStart(), RowKeys.namesEnd(), name -> {
+            add(PartitionId.parse(RowKeys.nameIn(name.key())), toInt(name.value()));
+            return true;
+        });
     }
 
     private RocksReplica add(PartitionId partition, int slot) throws RocksDBException {
-        var replica = new RocksReplica(partition, slot, engine, openMoments);
+        var replica = new RocksReplica(partition, slot, engine, openSnapshots);
         replicas.put(partition, replica);
         return replica;
     }
@@ -190,35 +181,19 @@ public final class RocksStore implements Store {
     @Override
     public Map<PartitionId, Long> replicaBytes() {
         return engine.gate().inside("tell the sizes of its replicas", () -> {
-            var partitions = List.copyOf(replicas.keySet());
-            var bounds = new ArrayList<Slice>();
-            try {
-                var ranges = new ArrayList<Range>();
-                for (var partition : partitions) {
-                    var replica = replicas.get(partition);
-                    // A replica that was dropped meanwhile has no slot.
-                    int slot = replica == null ? 0 : replica.slot();
-                    var from = new Slice(RowKeys.slotStart(slot));
-                    bounds.add(from);
-                    var to = new Slice(RowKeys.slotEnd(slot));
-                    bounds.add(to);
-                    ranges.add(new Range(from, to));
-                }
-                long[] sizes = ranges.isEmpty() ? new long[0] : engine.approximateSizes(ranges);
-                var bytes = new HashMap<PartitionId, Long>();
-                for (int i = 0; i < sizes.length; i++) {
-                    bytes.put(partitions.get(i), sizes[i]);
-                }
-                return bytes;
-            } finally {
-                bounds.forEach(Slice::close);
+            var bytes = new HashMap<PartitionId, Long>();
+            for (var replica : replicas.entrySet()) {
+                int slot = replica.getValue().slot();
+                var keys = List.of(RowKeys.slotStart(slot), RowKeys.slotEnd(slot));
+                bytes.put(replica.getKey(), Engine.between(keys, engine::approximateSizes)[0]);
             }
+            return bytes;
         });
     }
 
     @Override
     public void close() {
-        engine.close(() -> openMoments.forEach(Moment::close));
+        engine.close(() -> openSnapshots.forEach(RowSnapshot::close));
     }
 
     private static byte[] toBytes(int number) {

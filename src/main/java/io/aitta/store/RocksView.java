@@ -15,28 +15,30 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** The rows of a replica at one moment: keys and values for scans, and all rows to send them to another node. */
-final class RocksView implements ReplicaStore.View, ReplicaStore.Snapshot {
+final class RocksView implements ReplicaStore.View {
     /** The maximum number of rows that one call of a scan skips. */
     static final int PASSED_OVER = 10_000;
+    /** The approximate size of the rows that one call of a scan reads, even if it returns only their keys. */
+    static final int READ_BYTES = 16 << 20;
 
     private static final byte[] NO_BYTES = {};
     private static final byte[] FIRST_ROW = {};
 
     private final Gate gate;
-    private final Moment moment;
-    private final Consumer<Moment> onClose;
+    private final RowSnapshot snapshot;
+    private final Consumer<RowSnapshot> onClose;
     /** Whether {@link #readInto} has been called. */
     private boolean isBegun;
 
-    RocksView(Gate gate, Moment moment, Consumer<Moment> onClose) {
+    RocksView(Gate gate, RowSnapshot snapshot, Consumer<RowSnapshot> onClose) {
         this.gate = gate;
-        this.moment = moment;
+        this.snapshot = snapshot;
         this.onClose = onClose;
     }
 
     @Override
     public ReplicaMark mark() {
-        return moment.mark();
+        return snapshot.mark();
     }
 
     @Override
@@ -52,19 +54,23 @@ final class RocksView implements ReplicaStore.View, ReplicaStore.Snapshot {
         return gate.inside("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
+            long readBytes = 0;
             int passedOver = 0;
             ByteString last = null;
-            for (moment.seek(RowKeys.VALUE, rest.from()); moment.isAt(RowKeys.VALUE); moment.next()) {
-                var key = moment.row();
+            for (snapshot.seek(RowKeys.VALUE, rest.from()); snapshot.isAt(RowKeys.VALUE); snapshot.next()) {
+                var key = snapshot.row();
                 if (!rest.contains(key)) {
                     break;
                 }
                 boolean isFull = rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes;
-                if (isFull || passedOver == PASSED_OVER) {
+                if (isFull || passedOver == PASSED_OVER || readBytes >= READ_BYTES) {
                     return new ReplicaStore.Page(rows, last);
                 }
                 last = key;
-                var value = wanted.test(key) ? value(keysOnly) : null;
+                // The value of another key was read from disk too, but need not be copied.
+                var row = wanted.test(key) ? snapshot.value() : null;
+                readBytes += row == null ? snapshot.valueLength() : row.length;
+                var value = row == null ? null : value(row, keysOnly);
                 if (value == null || value.isExpiredAt(nowMillis)) {
                     passedOver++;
                 } else {
@@ -82,16 +88,18 @@ final class RocksView implements ReplicaStore.View, ReplicaStore.Snapshot {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
             ByteString last = null;
-            moment.seek(
+            snapshot.seek(
                     after == null
                             ? new byte[] {RowKeys.FIELD}
                             : RowKeys.after(after).toByteArray());
-            for (; moment.isAt(RowKeys.FIELD) || moment.isAt(RowKeys.VALUE); moment.next()) {
+            for (; snapshot.isAt(RowKeys.FIELD) || snapshot.isAt(RowKeys.VALUE); snapshot.next()) {
                 if (rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes) {
                     return new ReplicaStore.Page(rows, last);
                 }
-                last = moment.typedRow();
-                var row = moment.isAt(RowKeys.FIELD) ? field() : new ReplicaStore.Row(moment.row(), value(false));
+                last = snapshot.typedRow();
+                var row = snapshot.isAt(RowKeys.FIELD)
+                        ? field()
+                        : new ReplicaStore.Row(snapshot.row(), value(snapshot.value(), false));
                 rows.add(row);
                 bytes += last.size() + row.value().bytes().length;
             }
@@ -100,19 +108,19 @@ final class RocksView implements ReplicaStore.View, ReplicaStore.Snapshot {
     }
 
     private ReplicaStore.Row field() {
-        var field = FieldKey.of(moment.row());
-        var stored = Rows.parse(StoredField.parser(), moment.value());
+        var field = FieldKey.of(snapshot.row());
+        var stored = Rows.parse(StoredField.parser(), snapshot.value());
         return new ReplicaStore.Row(
                 field.key(), field.name(), new Value(stored.getValue().toByteArray(), 0, 0));
     }
 
     @Override
     public Optional<ReplicaStore.Changes> changes(long afterIndex, int maxBytes) {
-        return gate.inside("read changes", () -> ChangeRows.read(moment, afterIndex, KeySpan.ALL, maxBytes));
+        return gate.inside("read changes", () -> ChangeRows.read(snapshot, afterIndex, KeySpan.ALL, maxBytes));
     }
 
-    private Value value(boolean keysOnly) {
-        var stored = Rows.parse(StoredValue.parser(), moment.value());
+    private static Value value(byte[] row, boolean keysOnly) {
+        var stored = Rows.parse(StoredValue.parser(), row);
         return keysOnly
                 ? new Value(NO_BYTES, stored.getVersion(), stored.getExpiresAtMillis(), stored.getFields())
                 : Value.of(stored);
@@ -121,20 +129,24 @@ final class RocksView implements ReplicaStore.View, ReplicaStore.Snapshot {
     @Override
     public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
         return gate.inside("read a snapshot", () -> {
-            moment.seek(afterRow == null ? FIRST_ROW : RowKeys.after(afterRow));
+            snapshot.seek(afterRow == null ? FIRST_ROW : RowKeys.after(afterRow));
             var chunk = new ArrayList<SnapshotRow>();
             long bytes = 0;
-            while (moment.isAtRow() && (chunk.isEmpty() || bytes < maxBytes)) {
-                var key = moment.typedRow();
-                var row = moment.value();
+            while (snapshot.isAtRow()) {
+                var key = snapshot.typedRow();
+                var row = snapshot.value();
+                bytes += key.size() + row.length;
+                // A large row is sent alone, because it just fits into a message.
+                if (!chunk.isEmpty() && bytes > maxBytes) {
+                    break;
+                }
                 chunk.add(SnapshotRow.newBuilder()
                         .setKey(key)
                         .setRow(UnsafeByteOperations.unsafeWrap(row))
                         .build());
-                bytes += key.size() + row.length;
-                moment.next();
+                snapshot.next();
             }
-            return Rows.toChunk(chunk, !moment.isAtRow());
+            return Rows.toChunk(chunk, !snapshot.isAtRow());
         });
     }
 
@@ -142,24 +154,24 @@ final class RocksView implements ReplicaStore.View, ReplicaStore.Snapshot {
     public boolean readInto(ContentDigest digest, int maxBytes) {
         return gate.inside("read a snapshot", () -> {
             if (!isBegun) {
-                moment.seek(FIRST_ROW);
+                snapshot.seek(FIRST_ROW);
                 isBegun = true;
             }
             long until = digest.bytes() + maxBytes;
-            while (digest.bytes() < until && moment.isAtRow() && !moment.isAt(RowKeys.CHANGES)) {
-                digest.add(moment.typedRow(), moment.value());
-                moment.next();
+            while (digest.bytes() < until && snapshot.isAtRow() && !snapshot.isAt(RowKeys.CHANGES)) {
+                digest.add(snapshot.typedRow(), snapshot.value());
+                snapshot.next();
             }
             // Changes are the last kind.
-            return moment.isAtRow() && !moment.isAt(RowKeys.CHANGES);
+            return snapshot.isAtRow() && !snapshot.isAt(RowKeys.CHANGES);
         });
     }
 
     @Override
     public void close() {
         gate.insideIfOpen(() -> {
-            moment.close();
-            onClose.accept(moment);
+            snapshot.close();
+            onClose.accept(snapshot);
         });
     }
 }

@@ -19,7 +19,7 @@ import java.util.Arrays;
  *   slot 1 generation 1 client id        a session
  *   slot 1 generation 2 key name         a field of the key's hash, as FieldKey says
  *   slot 1 generation 3 key              a value, or that there is a hash
- *   slot 1 generation 4 time key         nothing: the key was given this time at which it expires
+ *   slot 1 generation 4 time key         empty: the key was written with this expiry time
  *   slot 1 generation 5 index            what the log entry changed
  * </pre>
  * Times are in milliseconds. Times and indexes have eight bytes, slots and generations four, all big-endian; the other numbers

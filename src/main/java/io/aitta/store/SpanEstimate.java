@@ -7,9 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.rocksdb.Range;
 import org.rocksdb.RocksDBException;
-import org.rocksdb.Slice;
 
 /**
  * Counts the keys of a span. If there are few, all are counted. Otherwise it counts the first ones and extrapolates with
@@ -38,7 +36,7 @@ final class SpanEstimate {
     private SpanEstimate() {}
 
     /** Called inside the gate. */
-    static ReplicaStore.Estimate of(Engine engine, int slot, Moment moment, KeySpan span, long nowMillis)
+    static ReplicaStore.Estimate of(Engine engine, int slot, RowSnapshot snapshot, KeySpan span, long nowMillis)
             throws RocksDBException {
         long keys = 0;
         long bytes = 0;
@@ -46,8 +44,8 @@ final class SpanEstimate {
         long rowBytes = 0;
         int looked = 0;
         var bounds = new ArrayList<ByteString>();
-        for (moment.seek(RowKeys.VALUE, span.from()); moment.isAt(RowKeys.VALUE); moment.next()) {
-            var key = moment.row();
+        for (snapshot.seek(RowKeys.VALUE, span.from()); snapshot.isAt(RowKeys.VALUE); snapshot.next()) {
+            var key = snapshot.row();
             if (!span.contains(key)) {
                 break;
             }
@@ -55,10 +53,10 @@ final class SpanEstimate {
                 bounds.add(key);
             }
             if (looked++ == COUNTED) {
-                double times = timesMore(engine, slot, moment, span, bounds, (double) rowBytes / COUNTED);
+                double times = timesMore(engine, slot, snapshot, span, bounds, (double) rowBytes / COUNTED);
                 return new ReplicaStore.Estimate(Math.round(keys * times), Math.round(bytes * times), false);
             }
-            var value = moment.value();
+            var value = snapshot.value();
             rowBytes += beforeKey + key.size() + value.length;
             var stored = Rows.parse(StoredValue.parser(), value);
             if (stored.getExpiresAtMillis() == 0 || stored.getExpiresAtMillis() > nowMillis) {
@@ -76,26 +74,21 @@ final class SpanEstimate {
      * @param rowBytes the average size of the rows that were examined
      */
     private static double timesMore(
-            Engine engine, int slot, Moment moment, KeySpan span, List<ByteString> bounds, double rowBytes)
+            Engine engine, int slot, RowSnapshot snapshot, KeySpan span, List<ByteString> bounds, double rowBytes)
             throws RocksDBException {
-        int generation = moment.mark().getGeneration();
+        int generation = snapshot.mark().getGeneration();
         int seen = bounds.size() - 1;
         var end = RowKeys.valuesEnd(slot, generation, span);
         var rows = new ArrayList<byte[]>();
         bounds.forEach(key -> rows.add(RowKeys.row(slot, generation, RowKeys.VALUE, key)));
-        moment.seekBefore(end);
-        if (moment.isAt(RowKeys.VALUE)) {
-            between(bounds.get(seen), moment.row())
+        snapshot.seekBefore(end);
+        if (snapshot.isAt(RowKeys.VALUE)) {
+            between(bounds.get(seen), snapshot.row())
                     .forEach(key -> rows.add(RowKeys.row(slot, generation, RowKeys.VALUE, key)));
         }
         rows.add(end);
-        var slices = rows.stream().map(Slice::new).toList();
-        try {
-            var ranges = new ArrayList<Range>();
-            for (int i = 1; i < slices.size(); i++) {
-                ranges.add(new Range(slices.get(i - 1), slices.get(i)));
-            }
-            double rowBytesInFiles = rowBytes * engine.filesToRows();
+        double rowBytesInFiles = rowBytes * engine.filesToRows();
+        return Engine.between(rows, ranges -> {
             long[] inMemory;
             var fileBytes = engine.approximateFileBytes(ranges);
             long[] before;
@@ -117,9 +110,7 @@ final class SpanEstimate {
                 }
             }
             return known == 0 ? 1 : 1 + other / known;
-        } finally {
-            slices.forEach(Slice::close);
-        }
+        });
     }
 
     /** Keys that divide the range between two keys into about equal parts. The range is not read for this. */
@@ -138,7 +129,7 @@ final class SpanEstimate {
         return keys;
     }
 
-    /** The next bytes of the key, beginning at {@code from}, as a number. */
+    /** The {@link #TELLING} bytes of the key from position {@code from} on, as a number. */
     private static long telling(ByteString key, int from) {
         long number = 0;
         for (int i = from; i < from + TELLING; i++) {

@@ -18,15 +18,15 @@ public interface Store extends AutoCloseable {
     /** The partitions that have data now. */
     Set<PartitionId> partitions();
 
-    /** Returns when everything applied before the call is forced to disk. */
+    /** Forces everything to disk that was applied before the call. */
     void flush();
 
     /**
-     * Removes all of a replica and gives its space back (immediately, or soon after by compaction). No error if there is none.
+     * Removes all data of a replica, if there is any. Its space is freed immediately, or soon after by compaction.
      */
     void drop(PartitionId partition);
 
-    /** Bytes on disk, roughly. */
+    /** The approximate size on disk. */
     long sizeBytes();
 
     /** The store's present metrics. Cheap. */

@@ -9,7 +9,9 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 
-/** Comma-separated rows; the first line names the columns, in any order: key and value at least. */
+/**
+ * Reads comma-separated rows. The first line names the columns, in any order. The columns key and value are required.
+ */
 final class CsvReader implements RowReader {
     private final CsvParser csv;
     private final List<String> columns;

@@ -1,6 +1,5 @@
 package io.aitta.transfer;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -16,36 +15,32 @@ import java.util.Optional;
  * Resuming cuts off everything after this position, because it may end with half a row.
  */
 public final class ExportFile implements AutoCloseable {
-    private static final String OFFSET = "offset";
-    private static final String ROWS = "rows";
-    private static final String CURSOR = "cursor";
-    private static final String WHAT = "what";
+    /**
+     * A position from which an export can be resumed.
+     *
+     * @param what see {@link #begin}
+     * @param cursor the scan cursor from which to continue; empty: from the beginning of the table
+     */
+    record Progress(String what, long rows, long offset, byte[] cursor) {}
 
     private final OutputStream out;
     /** The file that {@code out} writes to. Null, as is the sidecar, if the export cannot be resumed. */
     private final FileChannel file;
 
-    private final Sidecar sidecar;
-    private final String what;
-    private final ByteString cursor;
-    private final long rows;
+    private final Sidecar<Progress> sidecar;
+    private final Progress start;
     private long offset;
 
-    private ExportFile(
-            OutputStream out,
-            FileChannel file,
-            Sidecar sidecar,
-            String what,
-            ByteString cursor,
-            long rows,
-            long offset) {
+    private ExportFile(OutputStream out, FileChannel file, Sidecar<Progress> sidecar, Progress start) {
         this.out = out;
         this.file = file;
         this.sidecar = sidecar;
-        this.what = what;
-        this.cursor = cursor;
-        this.rows = rows;
-        this.offset = offset;
+        this.start = start;
+        this.offset = start.offset();
+    }
+
+    private ExportFile(FileChannel file, Sidecar<Progress> sidecar, Progress start) {
+        this(Channels.newOutputStream(file), file, sidecar, start);
     }
 
     /** Returns the path of the file's sidecar. */
@@ -55,7 +50,7 @@ public final class ExportFile implements AutoCloseable {
 
     /** Exports to a stream, which is not closed. Such an export cannot be resumed. */
     public static ExportFile to(OutputStream stream) {
-        return new ExportFile(stream, null, null, "", ByteString.EMPTY, 0, 0);
+        return new ExportFile(stream, null, null, new Progress("", 0, 0, new byte[0]));
     }
 
     /**
@@ -64,12 +59,17 @@ public final class ExportFile implements AutoCloseable {
      * @param what the exported rows and their format, in words. An export can only be resumed with the same text
      */
     public static ExportFile begin(Path file, String what) throws IOException {
-        var sidecar = new Sidecar(sidecarOf(file));
+        var start = new Progress(what, 0, 0, new byte[0]);
         // The sidecar comes first, so that a file without one is always complete.
-        sidecar.write(progress(what, 0, 0, ByteString.EMPTY));
-        var channel = FileChannel.open(
-                file, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING);
-        return new ExportFile(Channels.newOutputStream(channel), channel, sidecar, what, ByteString.EMPTY, 0, 0);
+        sidecar(file).write(start);
+        return new ExportFile(
+                FileChannel.open(
+                        file,
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE,
+                        StandardOpenOption.TRUNCATE_EXISTING),
+                sidecar(file),
+                start);
     }
 
     /**
@@ -79,64 +79,41 @@ public final class ExportFile implements AutoCloseable {
      * @throws IOException if the file cannot be opened, belongs to another export, or has become shorter
      */
     public static Optional<ExportFile> resume(Path file, String what) throws IOException {
-        var sidecar = new Sidecar(sidecarOf(file));
-        Optional<ObjectNode> progress = sidecar.read();
+        Optional<Progress> progress = sidecar(file).read();
         if (progress.isEmpty()) {
             return Optional.empty();
         }
-        ObjectNode before = progress.get();
-        String other = before.path(WHAT).asText();
-        if (!other.equals(what)) {
-            throw new IOException("'" + file + "' was started as " + other + "; it cannot be continued as " + what);
+        Progress before = progress.get();
+        if (!what.equals(before.what())) {
+            throw new IOException(
+                    "'" + file + "' was started as " + before.what() + "; it cannot be continued as " + what);
         }
-        long offset = before.path(OFFSET).asLong();
         long there = Files.exists(file) ? Files.size(file) : 0;
-        if (there < offset) {
-            throw new IOException("'" + file + "' has " + there + " bytes, but " + offset
+        if (there < before.offset()) {
+            throw new IOException("'" + file + "' has " + there + " bytes, but " + before.offset()
                     + " were written; the export cannot be continued");
         }
-        var cursor = cursor(before);
-        if (offset < 0 || cursor.isEmpty()) {
-            throw new IOException("'" + sidecarOf(file) + "' is damaged; delete it and export again");
+        if (before.offset() < 0 || before.cursor() == null) {
+            throw sidecar(file).damaged();
         }
         var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        channel.truncate(offset);
-        channel.position(offset);
-        return Optional.of(new ExportFile(
-                Channels.newOutputStream(channel),
-                channel,
-                sidecar,
-                what,
-                cursor.get(),
-                before.path(ROWS).asLong(),
-                offset));
+        channel.truncate(before.offset());
+        channel.position(before.offset());
+        return Optional.of(new ExportFile(channel, sidecar(file), before));
     }
 
-    /** Returns the stored cursor; empty if it is missing or damaged. */
-    private static Optional<ByteString> cursor(ObjectNode progress) {
-        try {
-            return Optional.ofNullable(progress.path(CURSOR).binaryValue()).map(ByteString::copyFrom);
-        } catch (IOException damaged) {
-            return Optional.empty();
-        }
-    }
-
-    private static ObjectNode progress(String what, long rows, long offset, ByteString cursor) {
-        return Sidecar.object()
-                .put(WHAT, what)
-                .put(ROWS, rows)
-                .put(OFFSET, offset)
-                .put(CURSOR, cursor.toByteArray());
+    private static Sidecar<Progress> sidecar(Path file) {
+        return new Sidecar<>(sidecarOf(file), Progress.class);
     }
 
     /** The scan cursor from which to continue; empty: from the beginning of the table. */
     ByteString cursor() {
-        return cursor;
+        return ByteString.copyFrom(start.cursor());
     }
 
-    /** The number of rows in the file. */
+    /** The number of rows that the file had at the start. */
     long rows() {
-        return rows;
+        return start.rows();
     }
 
     /** The size of the file so far, in bytes. */
@@ -154,7 +131,7 @@ public final class ExportFile implements AutoCloseable {
         if (sidecar != null) {
             // The data first: after a power failure, the sidecar must not claim more than the file has.
             file.force(false);
-            sidecar.write(progress(what, rows, offset, cursor));
+            sidecar.write(new Progress(start.what(), rows, offset, cursor.toByteArray()));
         }
     }
 

@@ -18,7 +18,6 @@ final class JsonLinesReader implements RowReader {
     private static final int MAX_CHARACTERS = 64 << 20;
 
     private final BufferedReader in;
-    private final StringBuilder text = new StringBuilder();
     private long line;
 
     JsonLinesReader(InputStream in) {
@@ -27,29 +26,31 @@ final class JsonLinesReader implements RowReader {
 
     @Override
     public Row next() throws IOException {
+        String text;
         do {
-            if (!readLine()) {
+            text = readLine();
+            if (text == null) {
                 return null;
             }
             line++;
-        } while (text.toString().isBlank());
-        return parse(text.toString());
+        } while (text.isBlank());
+        return parse(text);
     }
 
-    /** Reads up to the next newline. Other line breaks are allowed within JSON. */
-    private boolean readLine() throws IOException {
-        text.setLength(0);
+    /** Reads up to the next newline; null at the end. Other line breaks are allowed within JSON. */
+    private String readLine() throws IOException {
         int c = in.read();
         if (c < 0) {
-            return false;
+            return null;
         }
+        var text = new StringBuilder();
         for (; c >= 0 && c != '\n'; c = in.read()) {
             if (text.length() == MAX_CHARACTERS) {
                 throw new IOException("a line has more than " + MAX_CHARACTERS + " characters");
             }
             text.append((char) c);
         }
-        return true;
+        return text.toString();
     }
 
     private static Row parse(String text) throws IOException {

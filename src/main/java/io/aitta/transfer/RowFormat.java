@@ -11,7 +11,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
-import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -58,7 +57,7 @@ public enum RowFormat {
         }
     },
 
-    /** Comma-separated values (RFC 4180). The first line has the names of the columns. Lines end with a newline alone. */
+    /** Comma-separated values (RFC 4180). The first line names the columns. Lines end with a newline alone. */
     CSV {
         @Override
         byte[] header() {
@@ -127,7 +126,9 @@ public enum RowFormat {
                 .findFirst();
     }
 
-    /** Returns the format by the end of a file's name: {@code .jsonl}, {@code .ndjson}, {@code .json} or {@code .csv}. */
+    /**
+     * Returns the format for the end of a file's name: {@code .jsonl}, {@code .ndjson}, {@code .json}, {@code .csv}.
+     */
     public static Optional<RowFormat> ofFile(String file) {
         String name = file.toLowerCase(Locale.ROOT);
         if (name.endsWith(".csv")) {
@@ -142,13 +143,8 @@ public enum RowFormat {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** Reads text in UTF-8, and fails if it has invalid bytes. By default, Java would replace them without an error. */
+    /** Reads text in UTF-8, and fails at invalid bytes. Without a decoder, Java would silently replace them. */
     static BufferedReader utf8(InputStream in) {
-        return new BufferedReader(new InputStreamReader(
-                in,
-                StandardCharsets.UTF_8
-                        .newDecoder()
-                        .onMalformedInput(CodingErrorAction.REPORT)
-                        .onUnmappableCharacter(CodingErrorAction.REPORT)));
+        return new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8.newDecoder()));
     }
 }

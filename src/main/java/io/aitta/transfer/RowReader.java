@@ -5,7 +5,7 @@ import java.io.IOException;
 /** Reads rows, one at a time. Used by one thread. */
 interface RowReader {
     /**
-     * The next row; null at the end.
+     * Returns the next row; null at the end.
      *
      * @throws Row.BadRow if the row is invalid; the next call reads the row after it
      * @throws IOException if nothing more can be read

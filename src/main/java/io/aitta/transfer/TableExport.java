@@ -35,20 +35,20 @@ public final class TableExport {
     private final Pages pages;
     private final RowFormat format;
     private final ExportFile file;
-    private final Consumer<Transferred> told;
+    private final Consumer<Transferred> listener;
     private final long markNanos;
     private volatile boolean stopped;
 
-    /** @param told receives the progress after each page */
-    public TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<Transferred> told) {
-        this(pages, format, file, told, MARK_NANOS);
+    /** @param listener receives the progress after each page */
+    public TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<Transferred> listener) {
+        this(pages, format, file, listener, MARK_NANOS);
     }
 
-    TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<Transferred> told, long markNanos) {
+    TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<Transferred> listener, long markNanos) {
         this.pages = pages;
         this.format = format;
         this.file = file;
-        this.told = told;
+        this.listener = listener;
         this.markNanos = markNanos;
     }
 
@@ -80,7 +80,7 @@ public final class TableExport {
             file.write(text(page));
             rows += page.entries().size();
             cursor = page.cursor();
-            told.accept(new Transferred(rows, file.offset()));
+            listener.accept(new Transferred(rows, file.offset()));
             if (page.isLast()) {
                 file.complete();
                 return true;
@@ -101,11 +101,14 @@ public final class TableExport {
             try {
                 return Waiting.await(asked);
             } catch (AittaException e) {
-                if (e instanceof AittaException.Refused || tries == TRIES || stopped) {
+                if (e.retryAfter().isEmpty() || tries == TRIES || stopped) {
                     file.mark(rows, cursor);
                     throw e;
                 }
                 asked = pages.after(cursor);
+            } catch (InterruptedException e) {
+                file.mark(rows, cursor);
+                throw new AittaException.Unavailable("INTERRUPTED", "interrupted while waiting for rows");
             }
         }
     }

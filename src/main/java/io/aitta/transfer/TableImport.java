@@ -1,6 +1,5 @@
 package io.aitta.transfer;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import java.io.IOException;
@@ -8,7 +7,6 @@ import java.io.InputStream;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
@@ -22,11 +20,8 @@ import java.util.function.Consumer;
  */
 public final class TableImport {
     private static final int MAX_ROWS = 512;
-    private static final long MAX_BYTES = 16L << 20;
     private static final int TRIES = 5;
     private static final long MARK_NANOS = Duration.ofSeconds(1).toNanos();
-    private static final String ROWS = "rows";
-    private static final String WHAT = "what";
 
     /** Writes rows into the table. */
     @FunctionalInterface
@@ -49,21 +44,23 @@ public final class TableImport {
      *
      * @param rows processed rows of the file, including those before a resumption
      * @param kept rows that were not written because their keys existed
-     * @param whole whether the end of the file was reached
+     * @param complete whether the end of the file was reached
      */
-    public record Result(long rows, long written, long kept, long failed, boolean whole) {}
+    public record Result(long rows, long written, long kept, long failed, boolean complete) {}
 
-    private record Pending(Row row, long line, CompletionStage<Boolean> outcome) {}
+    /** @param rows the processed rows of the file */
+    record Progress(String what, long rows) {}
 
     private final Writer writer;
     private final boolean skipping;
-    private final Sidecar sidecar;
+    private final Sidecar<Progress> sidecar;
     private final String what;
     private final Consumer<Failure> failures;
-    private final Consumer<Long> told;
-    private final ArrayDeque<Pending> window = new ArrayDeque<>();
+    private final Consumer<Long> listener;
+    private final WriteWindow<Boolean> window = new WriteWindow<>(MAX_ROWS, TRIES);
+    /** The keys of the rows in the window. */
     private final Set<ByteString> keys = new HashSet<>();
-    private long windowBytes;
+
     private long rows;
     private long written;
     private long kept;
@@ -77,7 +74,7 @@ public final class TableImport {
      * @param sidecar the file in which to store the progress; empty: none
      * @param what the name of the table; an import can only be resumed into the same one
      * @param failures receives each row that cannot be imported, in the order of the file
-     * @param told receives the number of processed rows, about once a second
+     * @param listener receives the number of processed rows, about once a second
      */
     public TableImport(
             Writer writer,
@@ -85,13 +82,13 @@ public final class TableImport {
             Optional<Path> sidecar,
             String what,
             Consumer<Failure> failures,
-            Consumer<Long> told) {
+            Consumer<Long> listener) {
         this.writer = writer;
         this.skipping = skipping;
-        this.sidecar = sidecar.map(Sidecar::new).orElse(null);
+        this.sidecar = sidecar.map(file -> new Sidecar<>(file, Progress.class)).orElse(null);
         this.what = what;
         this.failures = failures;
-        this.told = told;
+        this.listener = listener;
     }
 
     /** Returns the path of the sidecar for the import of a file. An export of the same file has another sidecar. */
@@ -113,25 +110,27 @@ public final class TableImport {
     public Result run(InputStream in, RowFormat format, boolean resume) throws IOException {
         long before = resume ? rowsBefore() : 0;
         RowReader reader = null;
-        boolean whole = false;
+        boolean complete = false;
         try {
             reader = format.read(in);
-            whole = readAll(reader, before);
+            complete = readAll(reader, before);
         } catch (CharacterCodingException e) {
             throw new IOException("after line " + line(reader) + ": not UTF-8", e);
         } catch (IOException e) {
             throw new IOException("after line " + line(reader) + ": " + e.getMessage(), e);
         } finally {
-            settleAll();
-            if (sidecar != null && (!whole || ending)) {
-                mark();
+            try {
+                window.settle();
+            } finally {
+                if (sidecar != null && !complete) {
+                    mark();
+                }
             }
         }
-        whole &= !ending;
-        if (whole && sidecar != null) {
+        if (complete && sidecar != null) {
             sidecar.delete();
         }
-        return new Result(rows, written, kept, failed, whole);
+        return new Result(rows, written, kept, failed, complete);
     }
 
     private static long line(RowReader reader) {
@@ -139,21 +138,22 @@ public final class TableImport {
     }
 
     private long rowsBefore() throws IOException {
-        var before = sidecar == null ? Optional.<ObjectNode>empty() : sidecar.read();
-        if (before.isPresent() && !before.get().path(WHAT).asText().equals(what)) {
+        var before = sidecar == null ? Optional.<Progress>empty() : sidecar.read();
+        if (before.isPresent() && !what.equals(before.get().what())) {
             throw new IOException("this file was being imported into "
-                    + before.get().path(WHAT).asText() + ", so the import cannot continue into " + what);
+                    + before.get().what() + ", so the import cannot continue into " + what);
         }
-        return before.map(progress -> progress.path(ROWS).asLong()).orElse(0L);
+        return before.map(Progress::rows).orElse(0L);
     }
 
-    /** @return whether the end was reached */
+    /** @return whether the end was reached, and all rows are written */
     private boolean readAll(RowReader reader, long before) throws IOException {
         while (!stopped && !ending) {
             try {
                 Row row = reader.next();
                 if (row == null) {
-                    return true;
+                    window.settle();
+                    return !ending;
                 }
                 if (rows < before) {
                     rows++;
@@ -164,13 +164,13 @@ public final class TableImport {
                 if (rows < before) {
                     rows++;
                 } else {
-                    settleAll();
+                    window.settle();
                     if (!ending) {
                         fail(new Failure(reader.line(), e.getMessage(), Optional.empty()));
                     }
                 }
             }
-            settleDone();
+            window.settleDone();
             if (System.nanoTime() - marked >= MARK_NANOS) {
                 mark();
             }
@@ -179,57 +179,26 @@ public final class TableImport {
     }
 
     private void take(Row row, long line) {
-        while (!window.isEmpty()
-                && (window.size() >= MAX_ROWS || windowBytes + row.bytes() > MAX_BYTES || keys.contains(row.key()))) {
-            settleFirst();
+        while (keys.contains(row.key())) {
+            window.settleFirst();
         }
-        if (ending) {
+        window.awaitRoom(row.bytes());
+        if (!ending) {
+            keys.add(row.key());
+            window.add(
+                    row.bytes(), () -> writer.write(row), (applied, failure) -> settled(row, line, applied, failure));
+        }
+    }
+
+    private void settled(Row row, long line, Boolean applied, AittaException failure) {
+        keys.remove(row.key());
+        if (failure != null) {
+            fail(new Failure(line, failure.getMessage(), Optional.of(failure)));
             return;
         }
-        keys.add(row.key());
-        windowBytes += row.bytes();
-        window.add(new Pending(row, line, writer.write(row)));
-    }
-
-    private void settleAll() {
-        while (!window.isEmpty()) {
-            settleFirst();
-        }
-    }
-
-    private void settleDone() {
-        while (!window.isEmpty()
-                && window.peek().outcome().toCompletableFuture().isDone()) {
-            settleFirst();
-        }
-    }
-
-    /** Waits for the oldest write. Rows are completed in the order of the file. */
-    private void settleFirst() {
-        Pending first = window.peek();
-        AittaException failure = null;
-        for (int tries = 1; tries <= TRIES; tries++) {
-            try {
-                boolean applied = Waiting.await(tries == 1 ? first.outcome() : writer.write(first.row()));
-                written += applied ? 1 : 0;
-                kept += applied ? 0 : 1;
-                failure = null;
-                break;
-            } catch (AittaException e) {
-                failure = e;
-                if (e instanceof AittaException.Refused) {
-                    break;
-                }
-            }
-        }
-        window.remove();
-        keys.remove(first.row().key());
-        windowBytes -= first.row().bytes();
-        if (failure != null) {
-            fail(new Failure(first.line(), failure.getMessage(), Optional.of(failure)));
-        } else if (!ending) {
-            rows++;
-        }
+        written += applied ? 1 : 0;
+        kept += applied ? 0 : 1;
+        rows += ending ? 0 : 1;
     }
 
     /** Reports a row that cannot be imported. Unless such rows are skipped, the import ends before this one. */
@@ -245,9 +214,9 @@ public final class TableImport {
 
     private void mark() throws IOException {
         marked = System.nanoTime();
-        told.accept(rows);
+        listener.accept(rows);
         if (sidecar != null) {
-            sidecar.write(Sidecar.object().put(WHAT, what).put(ROWS, rows));
+            sidecar.write(new Progress(what, rows));
         }
     }
 }

@@ -1,21 +1,23 @@
 package io.aitta.transfer;
 
-import java.util.concurrent.CompletionException;
+import io.aitta.client.AittaException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 
 /** Waits for asynchronous results. */
-public final class Waiting {
+final class Waiting {
     private Waiting() {}
 
-    /** Waits for the result of a stage. If the stage failed, throws the original exception. */
-    public static <T> T await(CompletionStage<T> stage) {
+    /**
+     * Waits for the result of a stage.
+     *
+     * @throws AittaException if the stage failed
+     */
+    static <T> T await(CompletionStage<T> stage) throws InterruptedException {
         try {
-            return stage.toCompletableFuture().join();
-        } catch (CompletionException e) {
-            if (e.getCause() instanceof RuntimeException known) {
-                throw known;
-            }
-            throw e;
+            return stage.toCompletableFuture().get();
+        } catch (ExecutionException e) {
+            throw AittaException.of(e);
         }
     }
 }

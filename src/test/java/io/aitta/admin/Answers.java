@@ -18,7 +18,7 @@ final class Answers {
     }
 
     static Call withinMillis(long millis) {
-        return Call.inside(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis));
+        return Call.ofOtherPort(System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis));
     }
 
     static <T> T done(CompletionStage<T> answer) {

@@ -95,8 +95,7 @@ class CheckServiceTest {
 
     private CheckClusterResponse check(long withinMillis) {
         try (var messages = new TopologyMessages(view, nodes)) {
-            var checks =
-                    new CheckService(view, messages, nodes, live, () -> CompletableFuture.completedFuture(planned));
+            var checks = new CheckService(view, messages, live, () -> CompletableFuture.completedFuture(planned));
             return Answers.done(
                     checks.checkCluster(CheckClusterRequest.getDefaultInstance(), Answers.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
@@ -268,12 +267,13 @@ class CheckServiceTest {
                 CheckVerdict.VERDICT_DEGRADED,
                 CheckKind.CHECK_REPLICA,
                 "the replica of users/0 on node n002 is not there");
-        instead(0, "n002", replica(0, Role.PUT_BACK, 4_990));
+        instead(0, "n002", replica(0, Role.DISK_RESTORED, 4_990));
         finds(
                 CheckVerdict.VERDICT_DEGRADED,
                 CheckKind.CHECK_REPLICA,
-                "the replica of users/0 on node n002 has lost log entries that it acknowledged: its disk was put back"
-                        + " to an earlier state. It cannot vote until it has a whole copy: do not stop other nodes before");
+                "the replica of users/0 on node n002 has lost log entries that it acknowledged: its disk was restored"
+                        + " to an earlier state. It cannot vote until it has a full copy: do not stop other nodes"
+                        + " until then");
     }
 
     @Test
@@ -302,7 +302,7 @@ class CheckServiceTest {
         finds(
                 CheckVerdict.VERDICT_DEGRADED,
                 CheckKind.CHECK_MOVE,
-                "migration 7 does not move on: the partition's primary does not answer");
+                "migration 7 makes no progress: the partition's primary does not answer");
     }
 
     @Test

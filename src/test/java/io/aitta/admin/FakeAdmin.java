@@ -1,6 +1,7 @@
 package io.aitta.admin;
 
 import io.aitta.config.LimitSettings;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
@@ -10,7 +11,6 @@ import io.aitta.gateway.TopologySource;
 import io.aitta.orchestrator.NodeStates.NodeState;
 import io.aitta.orchestrator.OrchestratorClient.PastAnswer;
 import io.aitta.orchestrator.OrchestratorReply;
-import io.aitta.orchestrator.Order;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.PartitionAccess;

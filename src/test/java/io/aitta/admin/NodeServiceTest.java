@@ -9,11 +9,11 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.NodeOrders;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.TopologyEvent;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.orchestrator.NodeStates.NodeState;
 import io.aitta.orchestrator.OrchestratorReply;
-import io.aitta.orchestrator.Order;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
@@ -53,7 +53,6 @@ class NodeServiceTest {
             },
             view,
             messages,
-            nodes,
             live);
 
     @AfterEach
@@ -133,12 +132,12 @@ class NodeServiceTest {
         }
         var first = cluster.node(new NodeId("n005")).orElseThrow();
         comesAndGoes(first);
-        assertThat(messages.removedNodes(messages.current()))
+        assertThat(NodeService.removedNodes(view.current(), messages.current()))
                 .extracting(Node::getId)
                 .as("the last ten, each once")
                 .containsExactly("n008", "n009", "n010", "n011", "n012", "n013", "n014", "n015", "n016", "n005");
         evolve(new TopologyEvent.NodeRegistered(first));
-        assertThat(messages.removedNodes(messages.current()))
+        assertThat(NodeService.removedNodes(view.current(), messages.current()))
                 .extracting(Node::getId)
                 .as("it is live again")
                 .doesNotContain("n005")

@@ -46,7 +46,7 @@ class ReplicaComparisonTest {
             });
     private final TopologyView view = TestViews.of(TopologyEncoderTest.cluster(3, Map.of("users", 1)));
     private final ReplicaComparison comparison =
-            new ReplicaComparison(view, new TopologyMessages(view, nodes), nodes, nodes, partitions);
+            new ReplicaComparison(view, new TopologyMessages(view, nodes), new LiveState(nodes, nodes), partitions);
 
     private void digest(String node, long index, Content content) {
         nodes.digests.put(new NodeId(node), new Digest(Digest.State.DONE, index, 3, content, ""));

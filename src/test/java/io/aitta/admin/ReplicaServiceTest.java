@@ -14,8 +14,12 @@ import io.aitta.core.replication.Term;
 import io.aitta.core.topology.EndedMove;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Move;
+import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
+import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.ReplicaInfo;
+import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
@@ -26,7 +30,6 @@ import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
 import io.aitta.orchestrator.NodeStates.NodeState;
 import io.aitta.orchestrator.OrchestratorReply;
-import io.aitta.orchestrator.Order;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
@@ -78,7 +81,6 @@ class ReplicaServiceTest {
             },
             view,
             new TopologyMessages(view, nodes),
-            nodes,
             live,
             () -> CompletableFuture.completedFuture(OptionalInt.of(5)));
 
@@ -340,6 +342,21 @@ class ReplicaServiceTest {
             assertThat(move.getTo()).isEqualTo("n005");
             assertThat(move.getCause()).isEqualTo(MoveCause.BALANCE);
         });
+    }
+
+    @Test
+    void the_plan_leaves_the_topologys_own_table_alone_as_a_rebalance_does() {
+        var infos = List.of(node("n001", "a"), node("n002", "a"), node("n003", "a"), node("n004", "b"));
+        var meta = new TableInfo("_meta", Epoch.ZERO, 1, 3, true);
+        var held = List.of(PartitionInfo.founded(PartitionId.META, List.of(N1, N2, N3)));
+        TestViews.offer(view, new Topology(new Epoch(13), "a-cluster", infos, Map.of(meta, held)));
+        var dry = done(
+                replicas.rebalance(RebalanceRequest.newBuilder().setDryRun(true).build(), soon()));
+        assertThat(dry.getMovesList()).isEmpty();
+    }
+
+    private static NodeInfo node(String id, String zone) {
+        return NodeInfo.told(new NodeId(id), "i-" + id, "h", 1, 2, 3, zone, 1);
     }
 
     @Test

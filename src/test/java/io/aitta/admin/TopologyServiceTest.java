@@ -2,7 +2,6 @@ package io.aitta.admin;
 
 import static io.aitta.admin.Answers.done;
 import static io.aitta.admin.Answers.refusal;
-import static io.aitta.admin.Answers.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.core.NodeId;
@@ -104,7 +103,8 @@ class TopologyServiceTest {
 
     @Test
     void every_event_has_its_sentence() {
-        WORDS.forEach((event, sentence) -> assertThat(EventWords.of(event)).containsExactly(sentence));
+        WORDS.forEach(
+                (event, sentence) -> assertThat(EventDescriptions.of(event)).containsExactly(sentence));
         assertThat(WORDS.keySet().stream().<Class<?>>map(TopologyEvent::getClass))
                 .containsExactlyInAnyOrderElementsOf(
                         Stream.of(TopologyEvent.class.getPermittedSubclasses()).toList());
@@ -131,7 +131,7 @@ class TopologyServiceTest {
         happens(new TopologyEvent.NodeOrdered(N1, NodeOrders.NONE.withWeight(9)));
         happens(new TopologyEvent.BalancingPaused(true));
         var diff = done(history.diffTopology(
-                DiffTopologyRequest.newBuilder().setFromEpoch(1).setToEpoch(3).build(), soon()));
+                DiffTopologyRequest.newBuilder().setFromEpoch(1).setToEpoch(3).build()));
         assertThat(diff.getChanges().getBaseEpoch()).isEqualTo(1);
         assertThat(diff.getChanges().getEpoch()).isEqualTo(3);
         assertThat(diff.getChanges().getBalancingPaused()).isTrue();
@@ -142,7 +142,7 @@ class TopologyServiceTest {
         assertThat(diff.getHistory(0).getChangesList()).containsExactly("node n1: weight 9");
         assertThat(diff.getHistory(1).getWallTimeMillis()).isEqualTo(3_000);
         var whole = done(history.diffTopology(
-                DiffTopologyRequest.newBuilder().setFromEpoch(0).setToEpoch(1).build(), soon()));
+                DiffTopologyRequest.newBuilder().setFromEpoch(0).setToEpoch(1).build()));
         assertThat(whole.getChanges().getBaseEpoch()).isZero();
         assertThat(whole.getChanges().getNodesList()).hasSize(1);
         assertThat(whole.getHistory(0).getChangesList()).hasSize(2);
@@ -153,15 +153,15 @@ class TopologyServiceTest {
         epochs.add(Topology.EMPTY);
         happens(new TopologyEvent.ClusterFounded("c-1"), new TopologyEvent.NodeRegistered(NODE));
         assertThat(done(history.getTopology(
-                                GetTopologyRequest.newBuilder().setEpoch(1).build(), soon()))
+                                GetTopologyRequest.newBuilder().setEpoch(1).build()))
                         .getNodesList())
                 .hasSize(1);
         var missing = GetTopologyRequest.newBuilder().setEpoch(9).build();
-        assertThat(refusal(() -> history.getTopology(missing, soon())))
+        assertThat(refusal(() -> history.getTopology(missing)))
                 .isEqualTo(Problem.of(ErrorReason.EPOCH_NOT_FOUND, "there is no epoch 9 yet"));
         var none =
                 DiffTopologyRequest.newBuilder().setFromEpoch(1).setToEpoch(9).build();
-        assertThat(refusal(() -> history.diffTopology(none, soon())).reason()).isEqualTo("EPOCH_NOT_FOUND");
+        assertThat(refusal(() -> history.diffTopology(none)).reason()).isEqualTo("EPOCH_NOT_FOUND");
     }
 
     private void happens(TopologyEvent... events) {

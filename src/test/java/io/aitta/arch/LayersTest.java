@@ -103,6 +103,25 @@ class LayersTest {
                 .check(AITTA);
     }
 
+    /** The client hides its transport from users. Of the client, the transport knows only addresses and errors. */
+    @Test
+    void onlyTheClientUsesItsTransport() {
+        noClasses()
+                .that()
+                .resideOutsideOfPackages("io.aitta.client", "io.aitta.client.transport..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("io.aitta.client.transport..")
+                .check(AITTA);
+        noClasses()
+                .that()
+                .resideInAPackage("io.aitta.client.transport..")
+                .should()
+                .dependOnClassesThat(resideInAPackage("io.aitta.client")
+                        .and(not(nameMatching("io\\.aitta\\.client\\.(Endpoint|AittaException.*)"))))
+                .check(AITTA);
+    }
+
     /** The packages that serve requests, watchers and other nodes use the replicas. The replicas do not use them. */
     @Test
     void replicasDoNotKnowWhoUsesThem() {
@@ -126,6 +145,64 @@ class LayersTest {
                 .mayNotBeAccessedByAnyLayer()
                 .whereLayer("replicas")
                 .mayOnlyBeAccessedByLayers("route", "watch", "agent")
+                .check(AITTA);
+    }
+
+    /** The classes that answer requests do not know the gRPC port. All ports share the classes of the gateway itself. */
+    @Test
+    void whatAnswersRequestsDoesNotKnowThePort() {
+        layeredArchitecture()
+                .consideringOnlyDependenciesInLayers()
+                .layer("port")
+                .definedBy("io.aitta.gateway.grpc..")
+                .layer("scan")
+                .definedBy("io.aitta.gateway.scan..")
+                .layer("watch")
+                .definedBy("io.aitta.gateway.watch..")
+                .layer("keys")
+                .definedBy("io.aitta.gateway.keys..")
+                .layer("shared")
+                .definedBy("io.aitta.gateway")
+                .whereLayer("port")
+                .mayNotBeAccessedByAnyLayer()
+                .whereLayer("scan")
+                .mayOnlyBeAccessedByLayers("port")
+                .whereLayer("watch")
+                .mayOnlyBeAccessedByLayers("port")
+                .whereLayer("keys")
+                .mayOnlyBeAccessedByLayers("port", "scan", "watch")
+                .whereLayer("shared")
+                .mayNotAccessAnyLayer()
+                .check(AITTA);
+    }
+
+    /** Commands do not know who runs them. Administration uses the options of reads and writes, for the benchmark. */
+    @Test
+    void commandsDoNotKnowThePromptOrOneAnother() {
+        layeredArchitecture()
+                .consideringOnlyDependenciesInLayers()
+                .layer("aitta")
+                .definedBy("io.aitta.cli")
+                .layer("keys")
+                .definedBy("io.aitta.cli.keys")
+                .layer("cluster")
+                .definedBy("io.aitta.cli.cluster")
+                .layer("node")
+                .definedBy("io.aitta.cli.node")
+                .layer("command")
+                .definedBy("io.aitta.cli.command")
+                .layer("text")
+                .definedBy("io.aitta.cli.text")
+                .whereLayer("aitta")
+                .mayNotBeAccessedByAnyLayer()
+                .whereLayer("cluster")
+                .mayOnlyBeAccessedByLayers("aitta")
+                .whereLayer("node")
+                .mayOnlyBeAccessedByLayers("aitta")
+                .whereLayer("keys")
+                .mayOnlyBeAccessedByLayers("aitta", "cluster")
+                .whereLayer("text")
+                .mayNotAccessAnyLayer()
                 .check(AITTA);
     }
 
@@ -210,7 +287,7 @@ class LayersTest {
                 .whereLayer("http")
                 .mayOnlyBeAccessedByLayers("root")
                 .whereLayer("gateway")
-                .mayOnlyBeAccessedByLayers("root", "admin")
+                .mayOnlyBeAccessedByLayers("root", "admin", "http")
                 .whereLayer("orchestrator")
                 .mayOnlyBeAccessedByLayers("root", "admin")
                 .whereLayer("partition")

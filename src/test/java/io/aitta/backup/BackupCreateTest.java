@@ -4,7 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import io.aitta.client.Failing;
+import io.aitta.client.AittaException;
+import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,7 +63,7 @@ class BackupCreateTest {
         cluster.trouble = (table, partition, number) -> {
             if (partition == 2 && number == 2 && breaks.getAndDecrement() > 0) {
                 cluster.put("t", "written-" + breaks.get(), "meanwhile");
-                throw Failing.unavailable("UNREACHABLE", "n1 is gone");
+                throw new AittaException.Unavailable("UNREACHABLE", "n1 is gone");
             }
         };
         backup(BackupCreate.Options.DEFAULT).run();
@@ -73,14 +74,15 @@ class BackupCreateTest {
                         .problems())
                 .isEmpty();
         var second = backup(BackupCreate.Options.DEFAULT).run();
-        assertThat(second.whole()).isFalse();
+        assertThat(second.holdsAllData()).isFalse();
         restoresAsItIs();
     }
 
     @Test
     void whatIsRefusedForGoodEndsTheBackupAtOnce() {
         cluster.trouble = (table, partition, number) -> {
-            throw Failing.refused("PERMISSION_DENIED", "PERMISSION_DENIED");
+            throw new AittaException.Refused(
+                    AittaException.Refused.Kind.PRECONDITION, "PERMISSION_DENIED", "PERMISSION_DENIED");
         };
         assertThatThrownBy(() -> backup(BackupCreate.Options.DEFAULT).run()).hasMessageContaining("PERMISSION_DENIED");
         assertThat(cluster.readings).hasSizeLessThanOrEqualTo(BackupCreate.PARALLEL);
@@ -182,7 +184,7 @@ class BackupCreateTest {
         cluster.drop("t");
         cluster.make("t", 2);
         cluster.put("t", "new", "table");
-        assertThat(backup(BackupCreate.Options.DEFAULT).run().whole()).isTrue();
+        assertThat(backup(BackupCreate.Options.DEFAULT).run().holdsAllData()).isTrue();
         restoresAsItIs();
     }
 
@@ -215,6 +217,26 @@ class BackupCreateTest {
 
         restore(cluster, Optional.empty(), true);
         assertThat(cluster.content("t", 0)).isEqualTo(before);
+    }
+
+    /** The limit of a table may have been lowered after its values were written. */
+    @Test
+    void valuesThatAreLargerThanTheTableNowAcceptsAreRestored() throws IOException {
+        cluster.put("t", "large", "x".repeat(100));
+        cluster.setOptions("t", TableOptions.newBuilder().setMaxValueBytes(50).build());
+        backup(BackupCreate.Options.DEFAULT).run();
+        var before = cluster.content("t", 0);
+
+        var other = new FakeCluster();
+        restore(other, Optional.empty(), false);
+        assertThat(other.content("t", 0)).isEqualTo(before);
+        assertThat(other.table("t").orElseThrow().getOptions().getMaxValueBytes())
+                .isEqualTo(50);
+
+        restore(cluster, Optional.empty(), true);
+        assertThat(cluster.content("t", 0)).isEqualTo(before);
+        assertThat(cluster.table("t").orElseThrow().getOptions().getMaxValueBytes())
+                .isEqualTo(50);
     }
 
     private Restore.Result restore(FakeCluster into, Optional<String> as, boolean overwrite) throws IOException {

@@ -65,7 +65,7 @@ class BackupFilesTest {
     void allIsWellAsLongAsNothingHappens() throws IOException {
         assertThat(problems()).isEmpty();
         assertThat(files(".pieces")).hasSize(6);
-        assertThat(new BackupDirectory(root).manifest(2).whole()).isFalse();
+        assertThat(new BackupDirectory(root).manifest(2).holdsAllData()).isFalse();
     }
 
     @Test
@@ -165,7 +165,7 @@ class BackupFilesTest {
                         trouble -> {})
                 .run();
         assertThat(next.number()).isEqualTo(3);
-        assertThat(next.whole()).isTrue();
+        assertThat(next.holdsAllData()).isTrue();
         var other = new FakeCluster();
         new Restore(directory, other, Restore.Options.DEFAULT, state -> {}).run();
         assertThat(other.content("t", 0)).isEqualTo(cluster.content("t", 0));

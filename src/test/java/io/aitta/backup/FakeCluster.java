@@ -2,6 +2,7 @@ package io.aitta.backup;
 
 import com.google.protobuf.ByteString;
 import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.client.AittaException;
 import io.aitta.core.hash.KeyHash;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
@@ -10,6 +11,7 @@ import io.aitta.proto.v1.BackupPiece;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -274,11 +276,11 @@ final class FakeCluster implements BackupSource, RestoreTarget {
 
     @Override
     public synchronized void alter(String name, TableBackup like) {
-        tables.put(
-                name,
-                tables.get(name).toBuilder()
-                        .setOptions(like.options().toProto())
-                        .build());
+        setOptions(name, like.options().toProto());
+    }
+
+    synchronized void setOptions(String name, TableOptions options) {
+        tables.put(name, tables.get(name).toBuilder().setOptions(options).build());
     }
 
     @Override
@@ -289,6 +291,11 @@ final class FakeCluster implements BackupSource, RestoreTarget {
     @Override
     public synchronized CompletionStage<?> set(
             String table, ByteString key, ByteString value, OptionalLong timeToLive) {
+        int limit = tables.get(table).getOptions().getMaxValueBytes();
+        if (limit != 0 && value.size() > limit) {
+            return CompletableFuture.failedStage(new AittaException.Refused(
+                    AittaException.Refused.Kind.BAD_INPUT, "VALUE_TOO_LARGE", "the table takes " + limit + " bytes"));
+        }
         // Undoes the clock step of put(): the test's clock stands still during a restore.
         long now = nowMillis;
         put(table, key, value, timeToLive.isPresent() ? now + timeToLive.getAsLong() : 0);

@@ -68,7 +68,7 @@ class ReplayedRowsTest {
                 .isTrue();
         var target = new FakeCluster();
         var window = new RestoreWindow(target, Clock.fixed(Instant.ofEpochMilli(4_000), ZoneOffset.UTC));
-        rows.tell(row -> window.take("t", row));
+        rows.forEach(row -> window.take("t", row));
         window.settle();
         assertThat(window.rows()).isEqualTo(1);
         assertThat(target.hashes).isEqualTo(Map.of("t", Map.of(bytes("h"), Map.of(bytes("a"), bytes("1")))));
@@ -77,7 +77,7 @@ class ReplayedRowsTest {
 
     private List<String> told() throws Exception {
         var told = new ArrayList<String>();
-        rows.tell(row -> {
+        rows.forEach(row -> {
             var key = row.getKey().toStringUtf8();
             if (row.getKind() == Event.Kind.FIELDS_CHANGED) {
                 row.getFieldsList()

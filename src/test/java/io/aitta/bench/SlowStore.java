@@ -2,7 +2,6 @@ package io.aitta.bench;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
-import io.aitta.client.Failing;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
@@ -92,7 +91,7 @@ final class SlowStore implements BenchStore, AutoCloseable {
     }
 
     private static AittaException failure() {
-        return Failing.unavailable("NO_QUORUM", "no majority");
+        return new AittaException.Unavailable("NO_QUORUM", "no majority");
     }
 
     @Override

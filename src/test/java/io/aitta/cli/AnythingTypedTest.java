@@ -2,6 +2,7 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.command.IoStreams;
 import io.aitta.client.FakeCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -105,7 +106,7 @@ class AnythingTypedTest {
     void endsWithASentence() throws Exception {
         var files = files();
         var commands = new ArrayList<CommandSpec>();
-        try (var cli = new Cli(Surroundings.ofProcess())) {
+        try (var cli = new Cli(IoStreams.ofProcess())) {
             collect(cli.commandLine(), commands);
         }
         var shell = new Shell(cluster.endpoints());

@@ -2,6 +2,9 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.ShellWords;
+import io.aitta.cli.node.ServeCommand;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -175,7 +178,7 @@ class BadInputTest {
     @ParameterizedTest(name = "aitta {0}")
     @MethodSource("wrongLines")
     void isExitCode2AndOneSentenceThatHelps(String line, String message) {
-        var result = shell.run(Words.of(line).toArray(String[]::new));
+        var result = shell.run(ShellWords.of(line).toArray(String[]::new));
         assertThat(result.err()).contains(message);
         assertThat(result.err().lines()).hasSize(1);
         assertThat(result.out()).isEmpty();
@@ -185,7 +188,7 @@ class BadInputTest {
     @Test
     void everyCommandHasHelpWithExamplesAndExitCodesThatFitsTheTerminal() {
         var commands = new ArrayList<List<String>>();
-        try (var cli = new Cli(Surroundings.ofProcess())) {
+        try (var cli = new Cli(IoStreams.ofProcess())) {
             collect(cli.commandLine(), List.of(), commands);
         }
         assertThat(commands).hasSizeGreaterThan(15);
@@ -219,7 +222,7 @@ class BadInputTest {
     void theFlagsOfServeBecomeItsOptions() {
         var command = new ServeCommand();
         new CommandLine(command)
-                .parseArgs(Words.of("--node-id n1 --data-dir /d --host h --grpc-port 0 --seeds a:1,b:2 --zone z"
+                .parseArgs(ShellWords.of("--node-id n1 --data-dir /d --host h --grpc-port 0 --seeds a:1,b:2 --zone z"
                                 + " --weight 50 -D aitta.x.y=1 -D aitta.z=a=b")
                         .toArray(String[]::new));
         var options = command.options();

@@ -2,6 +2,8 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.ShellWords;
 import io.aitta.client.FakeCluster;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -81,15 +83,15 @@ class BrokenOutputTest {
 
     private Shell.Result run(OutputStream out, String line) {
         var err = new ByteArrayOutputStream();
-        var surroundings = new Surroundings(
+        var io = new IoStreams(
                 new ByteArrayInputStream(new byte[0]),
-                Surroundings.answersTo(out),
+                IoStreams.answersTo(out),
                 new PrintStream(err, true, StandardCharsets.UTF_8),
                 Map.of("AITTA_ENDPOINTS", cluster.endpoints()),
                 false);
         int status;
-        try (var cli = new Cli(surroundings)) {
-            status = cli.run(Words.of(line).toArray(String[]::new));
+        try (var cli = new Cli(io)) {
+            status = cli.run(ShellWords.of(line).toArray(String[]::new));
         }
         return new Shell.Result(status, new byte[0], err.toString(StandardCharsets.UTF_8));
     }

@@ -2,6 +2,8 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.IoStreams;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -18,10 +20,11 @@ import org.junit.jupiter.api.Test;
 class CommandCompleterTest {
     private final AtomicLong nanos = new AtomicLong();
     private final List<CompletableFuture<List<String>>> asked = new ArrayList<>();
-    private final Names tables = new Names(this::ask, nanos::get);
-    private final Names nodes = new Names(() -> CompletableFuture.completedFuture(List.of("n1", "n2")), nanos::get);
+    private final NameCache tables = new NameCache(this::ask, nanos::get);
+    private final NameCache nodes =
+            new NameCache(() -> CompletableFuture.completedFuture(List.of("n1", "n2")), nanos::get);
     private final Cli cli =
-            Cli.forPrompt(new Surroundings(System.in, System.out, System.err, Map.of(), false), Defaults.of(Map.of()));
+            Cli.forPrompt(new IoStreams(System.in, System.out, System.err, Map.of(), false), Defaults.of(Map.of()));
     private final CommandCompleter completer =
             new CommandCompleter(cli.commandLine().getCommandSpec(), tables, nodes);
 

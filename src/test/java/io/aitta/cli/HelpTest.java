@@ -3,6 +3,9 @@ package io.aitta.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.ShellWords;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -24,16 +27,16 @@ class HelpTest {
 
     static Stream<CommandLine> commands() {
         var all = new ArrayList<CommandLine>();
-        try (var atShell = new Cli(surroundings());
-                var atPrompt = Cli.forPrompt(surroundings(), Defaults.of(Map.of()))) {
+        try (var atShell = new Cli(io());
+                var atPrompt = Cli.forPrompt(io(), Defaults.of(Map.of()))) {
             collect(atShell.commandLine(), all);
             all.add(atPrompt.commandLine().getSubcommands().get("use"));
         }
         return all.stream().filter(command -> command.getCommand() instanceof Callable);
     }
 
-    private static Surroundings surroundings() {
-        return new Surroundings(System.in, System.out, System.err, Map.of(), false);
+    private static IoStreams io() {
+        return new IoStreams(System.in, System.out, System.err, Map.of(), false);
     }
 
     private static void collect(CommandLine command, List<CommandLine> into) {
@@ -97,14 +100,14 @@ class HelpTest {
      */
     private static List<List<String>> commandsIn(String line) {
         if (line.startsWith("  use ")) {
-            return List.of(Words.of(line));
+            return List.of(ShellWords.of(line));
         }
         var all = new ArrayList<List<String>>();
         Matcher aitta = Pattern.compile("(?<![\\w'/.-]|xargs )aitta ").matcher(line);
         while (aitta.find()) {
             String rest = line.substring(aitta.end());
             Matcher end = END.matcher(rest);
-            all.add(Words.of(end.find() ? rest.substring(0, end.start()) : rest));
+            all.add(ShellWords.of(end.find() ? rest.substring(0, end.start()) : rest));
         }
         assertThat(all).as(line).isNotEmpty();
         return all;

@@ -2,6 +2,8 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.IoStreams;
 import io.aitta.client.FakeCluster;
 import io.aitta.proto.v1.SetRequest;
 import java.io.ByteArrayInputStream;
@@ -138,7 +140,7 @@ class PromptTest {
         shell.run("table", "create", "orders");
         var screen = new ByteArrayOutputStream();
         var answers = new ByteArrayOutputStream();
-        var surroundings = new Surroundings(
+        var io = new IoStreams(
                 System.in,
                 new PrintStream(answers, true, StandardCharsets.UTF_8),
                 new PrintStream(answers, true, StandardCharsets.UTF_8),
@@ -146,9 +148,9 @@ class PromptTest {
                 true);
         var typed =
                 new ByteArrayInputStream("frobnicate\nuse orders\nset a 1\nexit\n".getBytes(StandardCharsets.UTF_8));
-        try (var cli = Cli.forPrompt(surroundings, Defaults.of(surroundings.environment()));
+        try (var cli = Cli.forPrompt(io, Defaults.of(io.environment()));
                 var terminal = new DumbTerminal("test", "dumb", typed, screen, StandardCharsets.UTF_8)) {
-            new Prompt(cli, surroundings).at(terminal);
+            new Prompt(cli, io).at(terminal);
         }
         assertThat(answers.toString(StandardCharsets.UTF_8))
                 .contains("unknown command 'frobnicate'")
@@ -164,13 +166,13 @@ class PromptTest {
 
     @Test
     void coloursAreForTerminalsThatWantThem() {
-        assertThat(surroundings(true, Map.of()).colours()).isTrue();
-        assertThat(surroundings(true, Map.of("NO_COLOR", "1")).colours()).isFalse();
-        assertThat(surroundings(true, Map.of("NO_COLOR", "")).colours()).isTrue();
-        assertThat(surroundings(false, Map.of()).colours()).isFalse();
+        assertThat(io(true, Map.of()).colours()).isTrue();
+        assertThat(io(true, Map.of("NO_COLOR", "1")).colours()).isFalse();
+        assertThat(io(true, Map.of("NO_COLOR", "")).colours()).isTrue();
+        assertThat(io(false, Map.of()).colours()).isFalse();
     }
 
-    private static Surroundings surroundings(boolean terminal, Map<String, String> environment) {
-        return new Surroundings(System.in, System.out, System.err, environment, terminal);
+    private static IoStreams io(boolean terminal, Map<String, String> environment) {
+        return new IoStreams(System.in, System.out, System.err, environment, terminal);
     }
 }

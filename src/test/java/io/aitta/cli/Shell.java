@@ -2,6 +2,9 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.ShellWords;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -16,17 +19,17 @@ public final class Shell {
             return new String(outBytes, StandardCharsets.UTF_8);
         }
 
-        void prints(String out) {
+        public void prints(String out) {
             prints(0, out);
         }
 
-        void prints(int status, String out) {
+        public void prints(int status, String out) {
             assertThat(out()).as(err).isEqualTo(out);
             assertThat(status()).as(err).isEqualTo(status);
         }
 
         /** @param errors the expected end of standard error */
-        void fails(int status, String errors) {
+        public void fails(int status, String errors) {
             assertThat(err).endsWith(errors);
             assertThat(status()).isEqualTo(status);
         }
@@ -41,57 +44,57 @@ public final class Shell {
         this.endpoints = endpoints;
     }
 
-    Shell withInput(String text) {
+    public Shell withInput(String text) {
         return withInput(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    Shell withInput(byte[] bytes) {
+    public Shell withInput(byte[] bytes) {
         var shell = new Shell(endpoints);
         shell.input = bytes;
         return shell;
     }
 
     /** Returns a shell with a terminal, where a user types these lines. */
-    Shell atTerminal(String... lines) {
+    public Shell atTerminal(String... lines) {
         var shell = withInput(String.join("\n", lines) + "\n");
         shell.terminal = true;
         return shell;
     }
 
     public Result run(String... words) {
-        return inside((cli, surroundings) -> cli.run(words));
+        return inside((cli, io) -> cli.run(words));
     }
 
     /** Runs the lines of the input in the interactive prompt, without a terminal. */
-    Result prompt() {
-        return inside((cli, surroundings) -> {
-            try (var inner = Cli.forPrompt(surroundings, Defaults.of(surroundings.environment()))) {
-                return new Prompt(inner, surroundings).run();
+    public Result prompt() {
+        return inside((cli, io) -> {
+            try (var inner = Cli.forPrompt(io, Defaults.of(io.environment()))) {
+                return new Prompt(inner, io).run();
             }
         });
     }
 
     /** Splits a line into words as the prompt does, and runs it. */
     public Result runLine(String line) {
-        return run(Words.of(line).toArray(String[]::new));
+        return run(ShellWords.of(line).toArray(String[]::new));
     }
 
     private interface Body {
-        int run(Cli cli, Surroundings surroundings);
+        int run(Cli cli, IoStreams io);
     }
 
     private Result inside(Body body) {
         var out = new ByteArrayOutputStream();
         var err = new ByteArrayOutputStream();
-        var surroundings = new Surroundings(
+        var io = new IoStreams(
                 new ByteArrayInputStream(input),
                 new PrintStream(out, false, StandardCharsets.UTF_8),
                 new PrintStream(err, true, StandardCharsets.UTF_8),
                 Map.of("AITTA_ENDPOINTS", endpoints),
                 terminal);
         int status;
-        try (var cli = new Cli(surroundings)) {
-            status = body.run(cli, surroundings);
+        try (var cli = new Cli(io)) {
+            status = body.run(cli, io);
         }
         return new Result(status, out.toByteArray(), err.toString(StandardCharsets.UTF_8));
     }

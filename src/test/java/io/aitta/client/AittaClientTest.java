@@ -12,9 +12,11 @@ import io.aitta.client.FakeCluster.Received;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.FlushRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KeyError;
+import io.aitta.proto.v1.KeyValue;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListTablesRequest;
@@ -22,6 +24,7 @@ import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.Session;
 import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.SetResponse;
 import io.aitta.proto.v1.Topology;
 import io.grpc.Status;
 import java.net.InetAddress;
@@ -34,6 +37,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -358,6 +362,68 @@ class AittaClientTest {
     }
 
     @Test
+    void entriesWhoseSessionIsForgottenAreSentAloneInANewOne() {
+        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
+        cluster.failKeyOnce("c", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
+        var entries = Stream.of("a", "b", "c")
+                .map(key -> Map.entry(utf8(key), utf8("1")))
+                .toList();
+        assertThat(table.multiSet(entries).await())
+                .containsExactly(new WriteOutcome.Written(2), new WriteOutcome.Written(1), new WriteOutcome.Written(3));
+        var requests = cluster.received(MultiSetRequest.class);
+        assertThat(((MultiSetRequest) requests.get(1).request()).getEntriesList())
+                .extracting(KeyValue::getKey)
+                .containsExactly(utf8("a"), utf8("c"));
+        assertThat(requests.get(1).session().getClientId())
+                .isNotEqualTo(requests.get(0).session().getClientId());
+    }
+
+    @Test
+    void anEntryInDoubtIsNotMovedToANewSession() {
+        cluster.failKeyOnce("a", KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
+        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
+        var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")))).await();
+        assertThat(((WriteOutcome.Failed) writes.get(0)).error()).isInstanceOf(OutcomeUnknown.class);
+        assertThat(cluster.received(MultiSetRequest.class)).hasSize(2);
+    }
+
+    /** The nodes of this test remember three outcomes of a session. */
+    @Test
+    void aWriteWithoutAnswerDoesNotHoldUpThoseAfterIt() {
+        cluster.hangOn("a");
+        cluster.script(SetRequest.class, request -> {
+            var session = request.getHeader().getSession();
+            if (session.getSequence() - session.getAcknowledgedBelow() >= 3) {
+                throw FakeCluster.refusal("SESSION_FULL", "raise acknowledged_below");
+            }
+            return SetResponse.newBuilder().setApplied(true).setVersion(1).build();
+        });
+        var hanging = table.withDeadline(LONG).set(utf8("a"), utf8("1"));
+        for (int i = 0; i < 10; i++) {
+            assertThat(table.set(utf8("b"), utf8("1")).await()).isEqualTo(1);
+        }
+        assertThat(hanging).isNotDone();
+        assertThat(sessions().stream().map(Session::getClientId).distinct()).hasSize(2);
+    }
+
+    /** One partition has forgotten the session and the others have not. The same request would fail for ever. */
+    @Test
+    void aSessionThatOnePartitionHasForgottenIsReplacedForLaterWrites() {
+        long later = System.currentTimeMillis() + 30_000;
+        cluster.refuseNext(
+                Status.Code.UNKNOWN,
+                "OUTCOME_UNKNOWN",
+                "15 of 16 partitions are done",
+                Duration.ZERO,
+                Map.of("sessions_from_millis", Long.toString(later)));
+        assertThatThrownBy(() -> table.flush().await()).isInstanceOf(OutcomeUnknown.class);
+        assertThat(cluster.received(FlushRequest.class)).hasSize(1);
+        table.flush().await();
+        assertThat(cluster.received(FlushRequest.class).get(1).session().getStartedMillis())
+                .isGreaterThanOrEqualTo(later);
+    }
+
+    @Test
     void anEntryInDoubtStaysInDoubtWhenLaterTriesAreRefused() {
         cluster.failKeyOnce("a", KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
         for (int i = 0; i < 50; i++) {
@@ -412,6 +478,19 @@ class AittaClientTest {
             cluster.kill(0);
             cluster.kill(1);
             eventually(() -> cluster.watchers() > before);
+        }
+    }
+
+    @Test
+    void aWatchWhoseListenerThrewIsToldOfLaterEpochs() throws Exception {
+        BlockingQueue<Topology> seen = new LinkedBlockingQueue<>();
+        try (var watch = client.watchTopology(topology -> {
+            seen.add(topology);
+            throw new IllegalStateException("the listener fails, as the test wants it");
+        })) {
+            assertThat(next(seen).getEpoch()).isEqualTo(1);
+            cluster.movePrimaries();
+            assertThat(next(seen).getEpoch()).isEqualTo(2);
         }
     }
 

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -178,6 +179,27 @@ class ChangeFeedTest {
     }
 
     @Test
+    void a_token_that_a_listener_keeps_does_not_skip_the_changes_that_come_to_it_next() throws Exception {
+        ByteString begin;
+        try (var feed = watch(WatchTarget.table())) {
+            begin = feed.token();
+        }
+        cluster.feed().sendTogether(3);
+        for (int i = 1; i <= 3; i++) {
+            set("k", Integer.toString(i));
+        }
+        var kept = new CompletableFuture<ByteString>();
+        try (var feed = table.watch(WatchTarget.table(), begin)) {
+            feed.forEach(change -> kept.complete(feed.token()));
+            get(kept);
+        }
+        try (var again = table.watch(WatchTarget.table(), get(kept))) {
+            assertThat(again.poll(Duration.ofSeconds(5))).isPresent();
+            assertThat(again.take().value()).isEqualTo(bytes("2"));
+        }
+    }
+
+    @Test
     void a_listener_that_throws_ends_the_feed() throws Exception {
         var feed = watch(WatchTarget.table());
         var end = feed.forEach(change -> {
@@ -185,6 +207,16 @@ class ChangeFeedTest {
         });
         set("k", "v");
         assertThatThrownBy(() -> get(end)).cause().hasMessage("no more");
+    }
+
+    @Test
+    void who_stops_waiting_loses_no_change() throws Exception {
+        var feed = watch(WatchTarget.table());
+        var next = feed.next();
+        var impatient = next.toCompletableFuture().orTimeout(1, TimeUnit.MILLISECONDS);
+        assertThatThrownBy(impatient::join).hasCauseInstanceOf(TimeoutException.class);
+        set("k", "v");
+        assertThat(get(next)).extracting(Change::value).containsExactly(bytes("v"));
     }
 
     @Test

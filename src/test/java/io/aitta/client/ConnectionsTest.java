@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
+import io.aitta.client.transport.Credentials;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.Topology;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.Position;
@@ -85,6 +86,26 @@ class ConsistencyTest {
         lastSeen().forEach(position -> partitions.add(position.getPartition()));
         assertThat(partitions).hasSameSizeAs(lastSeen()).hasSizeGreaterThan(1);
         assertThat(cluster.received(MultiGetRequest.class)).hasSize(2);
+    }
+
+    /** The client still knows the former table, in which the key was in another partition. */
+    @Test
+    void aSessionReadTellsWhatItsClientHasWrittenToATableThatWasMadeAgain() {
+        createTable("t", 4);
+        learnTopology();
+        client.admin().dropTable(DropTableRequest.newBuilder().setName("t").build());
+        createTable("t", 8);
+        client.table("t").set(KEY, utf8("1")).await();
+        client.table("t").withConsistency(Consistency.SESSION).get(KEY).await();
+        assertThat(lastSeen()).hasSize(1);
+    }
+
+    private void createTable(String name, int partitions) {
+        client.admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(name)
+                        .setPartitions(partitions)
+                        .build());
     }
 
     @Test

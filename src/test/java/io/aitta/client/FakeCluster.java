@@ -396,7 +396,7 @@ public final class FakeCluster implements AutoCloseable {
                 .orElseThrow(() -> refusal("TABLE_NOT_FOUND", "there is no table " + name));
     }
 
-    private static StatusRuntimeException refusal(String reason, String message) {
+    static StatusRuntimeException refusal(String reason, String message) {
         return StatusProto.toStatusRuntimeException(com.google.rpc.Status.newBuilder()
                 .setCode(Status.Code.NOT_FOUND.value())
                 .setMessage(message)

@@ -38,9 +38,14 @@ final class FakeFeed {
 
         void pump() {
             while (!over && observer.isReady() && at < log.size()) {
-                var event = log.get(at++);
-                if (isWanted(event.getKey())) {
-                    var answer = WatchResponse.newBuilder().addEvents(event);
+                var answer = WatchResponse.newBuilder();
+                for (int i = 0; i < together && at < log.size(); i++) {
+                    var event = log.get(at++);
+                    if (isWanted(event.getKey())) {
+                        answer.addEvents(event);
+                    }
+                }
+                if (answer.getEventsCount() > 0) {
                     if (at % 3 == 0 || at == log.size()) {
                         answer.setToken(token(at));
                     }
@@ -55,6 +60,7 @@ final class FakeFeed {
     private final List<Watcher> watchers = new ArrayList<>();
     private int oldest;
     private int sent;
+    private int together = 1;
 
     synchronized void add(ByteString key, ByteString value) {
         log.add(Event.newBuilder()
@@ -99,6 +105,11 @@ final class FakeFeed {
             watcher.observer.onError(Status.UNAVAILABLE.withDescription("cut").asRuntimeException());
         }
         watchers.clear();
+    }
+
+    /** From now on, answers have this many events if there are so many. */
+    synchronized void sendTogether(int events) {
+        together = events;
     }
 
     synchronized void forgetUpTo(int place) {

@@ -37,7 +37,7 @@ class JavadocExamplesTest {
     void everyExampleCompilesAndRuns() throws Exception {
         var examples = new ArrayList<Example>();
         try (var files = Files.list(SOURCES)) {
-            for (Path file : files.sorted().toList()) {
+            for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
                 examples.addAll(examplesOf(file));
             }
         }

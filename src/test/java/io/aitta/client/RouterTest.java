@@ -3,7 +3,7 @@ package io.aitta.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.client.Router.Place;
-import io.aitta.client.Router.Reach;
+import io.aitta.client.Router.Preference;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Partition;
@@ -34,25 +34,25 @@ class RouterTest {
     @Test
     void whileNothingIsKnownTheGivenEndpointsAreAsked() {
         var fresh = new Router(List.of(node(1), node(2)), "", CLOCK);
-        assertThat(picks(fresh, Reach.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2));
+        assertThat(picks(fresh, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2));
     }
 
     @Test
     void thePrimaryIsAskedUnlessItWasTriedOrDoesNotAnswer() {
-        assertThat(picks(router, Reach.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
-        assertThat(picks(router, Reach.PRIMARY, Set.of(node(1))).keySet()).doesNotContain(node(1));
-        router.health().failed(node(1));
-        assertThat(picks(router, Reach.PRIMARY, Set.of()).keySet()).doesNotContain(node(1));
-        router.health().answered(node(1));
-        assertThat(picks(router, Reach.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
+        assertThat(picks(router, Preference.PRIMARY, Set.of(node(1))).keySet()).doesNotContain(node(1));
+        router.stats().failed(node(1));
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).doesNotContain(node(1));
+        router.stats().answered(node(1));
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
     }
 
     @Test
     void whereANodeSaysThePrimaryIsCountsUntilTheNextTopology() {
         router.learn("t", PartitionRoute.newBuilder().setEndpoint("n3:1").build());
-        assertThat(picks(router, Reach.PRIMARY, Set.of()).keySet()).containsExactly(node(3));
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(3));
         router.learn(topology(2));
-        assertThat(picks(router, Reach.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
+        assertThat(picks(router, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
     }
 
     @Test
@@ -64,7 +64,7 @@ class RouterTest {
 
     @Test
     void readsOfAnyReplicaSpreadOverTheVoters() {
-        var picks = picks(router, Reach.NEAREST, Set.of());
+        var picks = picks(router, Preference.NEAREST, Set.of());
         assertThat(picks.keySet()).containsExactlyInAnyOrder(node(1), node(2), node(3));
         assertThat(picks.values()).allMatch(count -> count > 200);
     }
@@ -72,8 +72,8 @@ class RouterTest {
     @Test
     void readsStayInTheClientsZoneWhileTheyCan() {
         var zoned = router("z2");
-        assertThat(picks(zoned, Reach.NEAREST, Set.of()).keySet()).containsExactly(node(2));
-        assertThat(picks(zoned, Reach.NEAREST, Set.of(node(2))).keySet())
+        assertThat(picks(zoned, Preference.NEAREST, Set.of()).keySet()).containsExactly(node(2));
+        assertThat(picks(zoned, Preference.NEAREST, Set.of(node(2))).keySet())
                 .as("the other replicas next")
                 .containsExactlyInAnyOrder(node(1), node(3));
     }
@@ -81,12 +81,13 @@ class RouterTest {
     @Test
     void aLearnerServesTheReadsOfItsZoneUnlessSomethingIsMoved() {
         var zoned = router("z4");
-        assertThat(picks(zoned, Reach.NEAREST, Set.of()).keySet()).containsExactly(node(4));
-        assertThat(picks(zoned, Reach.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
+        assertThat(picks(zoned, Preference.NEAREST, Set.of()).keySet()).containsExactly(node(4));
+        assertThat(picks(zoned, Preference.PRIMARY, Set.of()).keySet()).containsExactly(node(1));
         var moving = topology(2).toBuilder();
         moving.getPartitionsBuilder(0).setMigration(7);
         zoned.learn(moving.build());
-        assertThat(picks(zoned, Reach.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2), node(3));
+        assertThat(picks(zoned, Preference.NEAREST, Set.of()).keySet())
+                .containsExactlyInAnyOrder(node(1), node(2), node(3));
     }
 
     @Test
@@ -94,14 +95,14 @@ class RouterTest {
         var topology = topology(2).toBuilder();
         topology.getNodesBuilder(1).setState(NodeState.NODE_DRAINING);
         router.learn(topology.build());
-        assertThat(picks(router, Reach.NEAREST, Set.of()).keySet())
+        assertThat(picks(router, Preference.NEAREST, Set.of()).keySet())
                 .containsExactlyInAnyOrder(node(1), node(2), node(3));
     }
 
     @Test
     void aReplicaThatDoesNotAnswerIsLeftForAnother() {
-        router.health().failed(node(2));
-        assertThat(picks(router, Reach.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(3));
+        router.stats().failed(node(2));
+        assertThat(picks(router, Preference.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(3));
     }
 
     @Test
@@ -109,7 +110,7 @@ class RouterTest {
         took(1, 20_000);
         took(2, 1_000);
         took(3, 1_200);
-        assertThat(picks(router, Reach.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(2), node(3));
+        assertThat(picks(router, Preference.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(2), node(3));
     }
 
     @Test
@@ -117,21 +118,21 @@ class RouterTest {
         took(1, 1_000);
         took(2, 1_000);
         took(3, 1_000);
-        router.health().took(node(1), TimeUnit.MILLISECONDS.toNanos(5));
-        assertThat(picks(router, Reach.NEAREST, Set.of()).keySet()).hasSize(3);
+        router.stats().took(node(1), TimeUnit.MILLISECONDS.toNanos(5));
+        assertThat(picks(router, Preference.NEAREST, Set.of()).keySet()).hasSize(3);
     }
 
     @Test
     void thatANodeHadToBeConnectedToDoesNotMakeItSlow() {
-        router.health().took(node(1), TimeUnit.SECONDS.toNanos(1));
+        router.stats().took(node(1), TimeUnit.SECONDS.toNanos(1));
         took(1, 1_000);
         took(2, 1_000);
-        assertThat(picks(router, Reach.NEAREST, Set.of()).keySet()).hasSize(3);
+        assertThat(picks(router, Preference.NEAREST, Set.of()).keySet()).hasSize(3);
     }
 
     private void took(int node, long micros) {
         for (int i = 0; i < 20; i++) {
-            router.health().took(node(node), TimeUnit.MICROSECONDS.toNanos(micros));
+            router.stats().took(node(node), TimeUnit.MICROSECONDS.toNanos(micros));
         }
     }
 
@@ -140,12 +141,12 @@ class RouterTest {
         var all = new HashSet<Endpoint>();
         for (int n = 1; n <= 5; n++) {
             all.add(node(n));
-            router.health().failed(node(n));
+            router.stats().failed(node(n));
         }
         assertThat(router.hasMoreThan(all)).isFalse();
         assertThat(router.hasMoreThan(Set.of(node(1)))).isTrue();
-        assertThat(picks(router, Reach.PRIMARY, all).keySet()).containsExactly(node(1));
-        assertThat(picks(router, Reach.NEAREST, all).keySet()).hasSize(5);
+        assertThat(picks(router, Preference.PRIMARY, all).keySet()).containsExactly(node(1));
+        assertThat(picks(router, Preference.NEAREST, all).keySet()).hasSize(5);
     }
 
     @Test
@@ -153,16 +154,16 @@ class RouterTest {
         var topology = topology(2).toBuilder();
         topology.getNodesBuilder(1).setState(NodeState.NODE_DOWN);
         router.learn(topology.build());
-        assertThat(picks(router, Reach.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(3));
+        assertThat(picks(router, Preference.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(3));
         assertThat(router.hasMoreThan(Set.of(node(1), node(3), node(4), node(5))))
                 .isFalse();
     }
 
     /** Picks an endpoint 1,000 times and counts how often each one is picked. */
-    private static Map<Endpoint, Integer> picks(Router router, Reach reach, Set<Endpoint> tried) {
+    private static Map<Endpoint, Integer> picks(Router router, Preference preference, Set<Endpoint> tried) {
         var counts = new HashMap<Endpoint, Integer>();
         for (int i = 0; i < 1_000; i++) {
-            counts.merge(router.pick(KEY, reach, tried), 1, Integer::sum);
+            counts.merge(router.pick(KEY, preference, tried), 1, Integer::sum);
         }
         return counts;
     }

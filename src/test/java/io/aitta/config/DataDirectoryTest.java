@@ -146,7 +146,7 @@ class DataDirectoryTest {
     @Test
     void a_crash_before_the_identity_was_whole_leaves_a_fresh_directory() throws Exception {
         Files.createDirectories(directory());
-        Files.writeString(directory().resolve("node.json.partial"), "{\"vers");
+        Files.writeString(directory().resolve("node.json.new"), "{\"vers");
         try (var data = DataDirectory.open(directory(), node("n1"))) {
             assertThat(data.identity().nodeId()).hasToString("n1");
         }

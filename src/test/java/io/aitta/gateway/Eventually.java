@@ -4,12 +4,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /** Waits for a condition, with a limit. */
-final class Eventually {
+public final class Eventually {
     private static final long LIMIT_NANOS = TimeUnit.SECONDS.toNanos(20);
 
     private Eventually() {}
 
-    static void holds(Runnable assertion) {
+    public static void holds(Runnable assertion) {
         long deadline = System.nanoTime() + LIMIT_NANOS;
         while (true) {
             try {

@@ -20,7 +20,7 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /** The change feed of partitions in memory. Tests make the changes. Thread-safe: one lock guards everything. */
-final class FakeChanges implements ChangeAccess {
+public final class FakeChanges implements ChangeAccess {
     private record Question(PartitionId partition, long after, KeySpan span, int maxBytes, Consumer<Answer> then) {}
 
     private final Map<PartitionId, TreeMap<Long, StoredChanges>> entries = new HashMap<>();
@@ -28,19 +28,19 @@ final class FakeChanges implements ChangeAccess {
     private final Map<Object, Question> waiting = new LinkedHashMap<>();
     private int asked;
 
-    synchronized int waiting() {
+    public synchronized int waiting() {
         return waiting.size();
     }
 
-    synchronized int asked() {
+    public synchronized int asked() {
         return asked;
     }
 
-    synchronized Set<PartitionId> watched() {
+    public synchronized Set<PartitionId> watched() {
         return waiting.values().stream().map(Question::partition).collect(java.util.stream.Collectors.toSet());
     }
 
-    synchronized long set(PartitionId partition, String key, ByteString value) {
+    public synchronized long set(PartitionId partition, String key, ByteString value) {
         return apply(
                 partition,
                 Change.newBuilder()
@@ -50,7 +50,7 @@ final class FakeChanges implements ChangeAccess {
                         .build());
     }
 
-    synchronized long apply(PartitionId partition, Change... changes) {
+    public synchronized long apply(PartitionId partition, Change... changes) {
         var log = entries.computeIfAbsent(partition, id -> new TreeMap<>());
         long index = log.isEmpty() ? keptAfter.getOrDefault(partition, 0L) + 1 : log.lastKey() + 1;
         log.put(
@@ -67,14 +67,14 @@ final class FakeChanges implements ChangeAccess {
         return index;
     }
 
-    synchronized void forgetUpTo(PartitionId partition, long index) {
+    public synchronized void forgetUpTo(PartitionId partition, long index) {
         keptAfter.put(partition, index);
         entries.computeIfAbsent(partition, id -> new TreeMap<>())
                 .headMap(index, true)
                 .clear();
     }
 
-    synchronized void refuseAll(Reason reason) {
+    public synchronized void refuseAll(Reason reason) {
         var all = List.copyOf(waiting.values());
         waiting.clear();
         all.forEach(question -> question.then().accept(new Answer.Refused(new Refusal(reason, "told to"))));

@@ -21,26 +21,34 @@ import java.util.function.BiFunction;
 
 /** Partitions in memory. They apply operations at once, by the same rules as replicas, unless a test sets other answers. */
 public final class FakePartitions implements PartitionAccess {
-    record Write(PartitionId partition, Operation operation, Acknowledgement acknowledgement, long deadlineNanos) {}
+    public record Write(
+            PartitionId partition, Operation operation, Acknowledgement acknowledgement, long deadlineNanos) {}
 
-    record Read(PartitionId partition, int keys, ReadLevel level) {}
+    public record Read(PartitionId partition, int keys, ReadLevel level) {}
 
-    final ConcurrentLinkedQueue<Write> writes = new ConcurrentLinkedQueue<>();
-    final ConcurrentLinkedQueue<Read> reads = new ConcurrentLinkedQueue<>();
-    final FakeScans scans = new FakeScans();
+    public final ConcurrentLinkedQueue<Write> writes = new ConcurrentLinkedQueue<>();
+    public final ConcurrentLinkedQueue<Read> reads = new ConcurrentLinkedQueue<>();
+    public final FakeScans scans = new FakeScans();
     private final Map<PartitionId, State> states = new ConcurrentHashMap<>();
 
     /** Called first for each write. If it returns null, the write is applied as usual. */
     public volatile BiFunction<PartitionId, Operation, CompletionStage<WriteAnswer>> onWrite =
             (partition, operation) -> null;
 
+    /** Called after each {@link #get}. */
+    public volatile Runnable afterGet = () -> {};
+
+    /** The level of the last {@link #get}. */
+    public volatile ReadLevel lastLevel;
+
     /** The total size of the values that reads have returned, in bytes. */
     public final AtomicLong valueBytesRead = new AtomicLong();
 
-    volatile BiFunction<PartitionId, List<byte[]>, CompletionStage<ReadAnswer>> onRead = (partition, keys) -> null;
+    public volatile BiFunction<PartitionId, List<byte[]>, CompletionStage<ReadAnswer>> onRead =
+            (partition, keys) -> null;
 
     /** How far the time of all partitions is ahead of this machine's clock. */
-    volatile long aheadMillis;
+    public volatile long aheadMillis;
 
     @Override
     public long nowMillis() {
@@ -83,7 +91,10 @@ public final class FakePartitions implements PartitionAccess {
     @Override
     public CompletionStage<GetAnswer> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
-        return CompletableFuture.completedFuture(state(partition).getNow(gets));
+        lastLevel = level;
+        var found = state(partition).getNow(gets);
+        afterGet.run();
+        return CompletableFuture.completedFuture(found);
     }
 
     @Override
@@ -101,14 +112,14 @@ public final class FakePartitions implements PartitionAccess {
     }
 
     @Override
-    public void giveUp(PartitionId partition, String moment) {
-        scans.giveUp(moment);
+    public void giveUp(PartitionId partition, String snapshot) {
+        scans.giveUp(snapshot);
     }
 
     @Override
     public CompletionStage<ChangesAnswer> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String moment, long deadlineNanos) {
-        return scans.changes(afterIndex, moment);
+            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
+        return scans.changes(afterIndex, snapshot);
     }
 
     @Override
@@ -117,12 +128,17 @@ public final class FakePartitions implements PartitionAccess {
         return scans.count(partition, span);
     }
 
+    /** Adds a key that scans find. They do not find keys that were written. */
+    public void putForScans(String key) {
+        scans.put(key, "");
+    }
+
     public WriteAnswer apply(PartitionId partition, Operation operation) {
         return state(partition).apply(operation.toByteArray());
     }
 
     /** All that is stored, so that a test can see whether anything changed. */
-    Map<PartitionId, Map<ByteString, StoredValue>> contents() {
+    public Map<PartitionId, Map<ByteString, StoredValue>> contents() {
         var contents = new ConcurrentHashMap<PartitionId, Map<ByteString, StoredValue>>();
         states.forEach((partition, state) -> contents.put(partition, state.copy()));
         contents.values().removeIf(Map::isEmpty);

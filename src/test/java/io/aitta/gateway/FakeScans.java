@@ -28,47 +28,47 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
-/** Partitions in memory that can be scanned. Each snapshot (moment) is a copy of a sorted map. All methods use one lock. */
-final class FakeScans {
-    record Asked(PartitionId partition, ScanQuery query, ReadLevel level) {}
+/** Partitions in memory that can be scanned. Each snapshot is a copy of a sorted map. All methods use one lock. */
+public final class FakeScans {
+    public record Asked(PartitionId partition, ScanQuery query, ReadLevel level) {}
 
-    final List<Asked> asked = new CopyOnWriteArrayList<>();
-    final Set<String> moments = ConcurrentHashMap.newKeySet();
+    public final List<Asked> asked = new CopyOnWriteArrayList<>();
+    public final Set<String> snapshots = ConcurrentHashMap.newKeySet();
     /** Called first for each scan. If it returns null, the scan is answered as usual. */
-    volatile Function<Asked, ScanAnswer> onScan = ask -> null;
+    public volatile Function<Asked, ScanAnswer> onScan = ask -> null;
 
     /** The maximum number of rows in a page, even if a request allows more. */
-    volatile int pageRows = Integer.MAX_VALUE;
+    public volatile int pageRows = Integer.MAX_VALUE;
 
-    volatile Function<PartitionId, CountAnswer> onCount = partition -> null;
+    public volatile Function<PartitionId, CountAnswer> onCount = partition -> null;
 
     private final Map<Integer, TreeMap<ByteString, Value>> rows = new HashMap<>();
     private final Map<String, TreeMap<ByteString, Value>> copies = new HashMap<>();
     private int partitions = 16;
     private long last;
     /** The changes by log index. */
-    final TreeMap<Long, StoredChanges> changed = new TreeMap<>();
+    public final TreeMap<Long, StoredChanges> changed = new TreeMap<>();
 
-    long changesAfter;
-    int changesAsked;
-    long term = 2;
+    public long changesAfter;
+    public int changesAsked;
+    public long term = 2;
 
-    synchronized void put(String key, String value) {
+    public synchronized void put(String key, String value) {
         put(key, new Value(value.getBytes(java.nio.charset.StandardCharsets.UTF_8), ++last, 0));
     }
 
-    synchronized void put(String key, Value value) {
+    public synchronized void put(String key, Value value) {
         var bytes = ByteString.copyFromUtf8(key);
         rows(KeyHash.partitionOf(bytes.toByteArray(), partitions)).put(bytes, value);
     }
 
-    synchronized void remove(String key) {
+    public synchronized void remove(String key) {
         var bytes = ByteString.copyFromUtf8(key);
         rows(KeyHash.partitionOf(bytes.toByteArray(), partitions)).remove(bytes);
     }
 
     /** Replaces the contents of a partition. */
-    synchronized void hold(PartitionId partition, Map<ByteString, StoredValue> stored) {
+    public synchronized void hold(PartitionId partition, Map<ByteString, StoredValue> stored) {
         var held = rows(partition.partition());
         held.clear();
         stored.forEach((key, value) -> held.put(
@@ -76,17 +76,17 @@ final class FakeScans {
     }
 
     /** Closes all snapshots, as if they had been unused for too long. */
-    synchronized void forgetMoments() {
-        moments.clear();
+    public synchronized void forgetSnapshots() {
+        snapshots.clear();
         copies.clear();
     }
 
-    synchronized void giveUp(String moment) {
-        moments.remove(moment);
-        copies.remove(moment);
+    public synchronized void giveUp(String snapshot) {
+        snapshots.remove(snapshot);
+        copies.remove(snapshot);
     }
 
-    synchronized CompletionStage<ScanAnswer> scan(PartitionId partition, ScanQuery query, ReadLevel level) {
+    public synchronized CompletionStage<ScanAnswer> scan(PartitionId partition, ScanQuery query, ReadLevel level) {
         var ask = new Asked(partition, query, level);
         asked.add(ask);
         var other = onScan.apply(ask);
@@ -94,26 +94,26 @@ final class FakeScans {
     }
 
     /** Returns the usual answer to a scan, for {@link #onScan} hooks that do something after it. */
-    synchronized ScanAnswer answerNow(Asked ask) {
+    public synchronized ScanAnswer answerNow(Asked ask) {
         return answer(ask.partition(), ask.query());
     }
 
     private ScanAnswer answer(PartitionId partition, ScanQuery query) {
-        String moment = query.moment();
-        if (!moment.isEmpty() && !copies.containsKey(moment)) {
+        String snapshot = query.snapshot();
+        if (!snapshot.isEmpty() && !copies.containsKey(snapshot)) {
             if (!query.relaxed()) {
                 return new ScanAnswer.Refused(new Refusal(Reason.SCAN_EXPIRED, "the moment is gone"));
             }
-            moment = "";
+            snapshot = "";
         }
-        if (moment.isEmpty()) {
-            moment = "n1/" + ++last;
-            copies.put(moment, new TreeMap<>(rows(partition.partition())));
-            moments.add(moment);
+        if (snapshot.isEmpty()) {
+            snapshot = "n1/" + ++last;
+            copies.put(snapshot, new TreeMap<>(rows(partition.partition())));
+            snapshots.add(snapshot);
         }
         var page = new ArrayList<ReplicaStore.Row>();
         int bytes = 0;
-        for (var entry : copies.get(moment).entrySet()) {
+        for (var entry : copies.get(snapshot).entrySet()) {
             var key = entry.getKey();
             boolean isAfter = query.after() == null
                     || ByteString.unsignedLexicographicalComparator().compare(key, query.after()) > 0;
@@ -122,7 +122,7 @@ final class FakeScans {
                     return new ScanAnswer.Page(
                             new ReplicaStore.Page(
                                     page, page.get(page.size() - 1).key()),
-                            moment,
+                            snapshot,
                             7,
                             term,
                             1_000);
@@ -134,11 +134,11 @@ final class FakeScans {
                 bytes += key.size() + page.get(page.size() - 1).value().bytes().length;
             }
         }
-        giveUp(moment);
+        giveUp(snapshot);
         return new ScanAnswer.Page(new ReplicaStore.Page(page, null), "", 7, term, 1_000);
     }
 
-    synchronized CompletionStage<CountAnswer> count(PartitionId partition, KeySpan span) {
+    public synchronized CompletionStage<CountAnswer> count(PartitionId partition, KeySpan span) {
         var other = onCount.apply(partition);
         if (other != null) {
             return CompletableFuture.completedFuture(other);
@@ -151,18 +151,18 @@ final class FakeScans {
     }
 
     /** Returns the changes up to log index 7, one entry per page. */
-    synchronized CompletionStage<ChangesAnswer> changes(long afterIndex, String moment) {
+    public synchronized CompletionStage<ChangesAnswer> changes(long afterIndex, String snapshot) {
         changesAsked++;
         if (afterIndex < changesAfter) {
             return CompletableFuture.completedFuture(ChangesAnswer.Forgotten.INSTANCE);
         }
         var entry = changed.ceilingEntry(afterIndex + 1);
         boolean more = entry != null && entry.getKey() < 7;
-        String at = moment.isEmpty() ? "n1/" + ++last : moment;
+        String at = snapshot.isEmpty() ? "n1/" + ++last : snapshot;
         if (more) {
-            moments.add(at);
+            snapshots.add(at);
         } else {
-            moments.remove(at);
+            snapshots.remove(at);
         }
         var entries = entry == null
                 ? List.<ReplicaStore.Changed>of()

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 
 /** A topology that changes when a test says so. */
 public final class FakeTopology implements TopologySource {
-    final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
+    public final List<Consumer<Topology>> listeners = new CopyOnWriteArrayList<>();
     private volatile Topology current = Topology.getDefaultInstance();
 
     @Override

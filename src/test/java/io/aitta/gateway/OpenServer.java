@@ -7,6 +7,8 @@ import io.aitta.admin.FakeAdmin;
 import io.aitta.config.GrpcSettings;
 import io.aitta.config.LimitSettings;
 import io.aitta.config.SettingsReport;
+import io.aitta.gateway.grpc.GrpcServer;
+import io.aitta.gateway.scan.KeyBrowser;
 import io.aitta.http.LogLevels;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.Tracing;
@@ -24,37 +26,37 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /** A real server on a free port with fakes behind it, and a channel to it. */
-final class OpenServer implements AutoCloseable {
-    static final GrpcSettings GRPC =
+public final class OpenServer implements AutoCloseable {
+    public static final GrpcSettings GRPC =
             new GrpcSettings(0, Duration.ofSeconds(5), Duration.ofSeconds(30), Duration.ofMinutes(2), 2 << 20);
-    static final LimitSettings LIMITS =
+    public static final LimitSettings LIMITS =
             new LimitSettings(1024, 524_288, 100, 1 << 20, 1 << 20, 8, 4 << 20, 2, 2, 6, 1 << 20);
 
-    final FakePartitions partitions = new FakePartitions();
-    final FakeChanges changes = new FakeChanges();
-    final FakeTopology topology = new FakeTopology();
-    final FakeAdmin admin = new FakeAdmin(topology, partitions, LIMITS);
-    final Metrics metrics = new Metrics(TestCalls.SETTINGS, Tracing.off(), "test");
-    final AtomicBoolean ready = new AtomicBoolean(true);
-    final ActorSystem<?> system;
-    final Admission admission;
-    final GrpcServer server;
-    final ManagedChannel channel;
+    public final FakePartitions partitions = new FakePartitions();
+    public final FakeChanges changes = new FakeChanges();
+    public final FakeTopology topology = new FakeTopology();
+    public final FakeAdmin admin = new FakeAdmin(topology, partitions, LIMITS);
+    public final Metrics metrics = new Metrics(TestCalls.SETTINGS, Tracing.off(), "test");
+    public final AtomicBoolean ready = new AtomicBoolean(true);
+    public final ActorSystem<?> system;
+    public final Admission admission;
+    public final GrpcServer server;
+    public final ManagedChannel channel;
 
-    OpenServer() {
+    public OpenServer() {
         this(GRPC, LIMITS);
     }
 
-    OpenServer(GrpcSettings grpc, LimitSettings limits) {
+    public OpenServer(GrpcSettings grpc, LimitSettings limits) {
         this(grpc, limits, Protection.NONE);
     }
 
-    OpenServer(GrpcSettings grpc, LimitSettings limits, Protection protection) {
+    public OpenServer(GrpcSettings grpc, LimitSettings limits, Protection protection) {
         this(grpc, limits, protection, "");
     }
 
     /** @param settings of the system, as in a configuration file */
-    OpenServer(String settings) {
+    public OpenServer(String settings) {
         this(GRPC, LIMITS, Protection.NONE, settings);
     }
 
@@ -62,23 +64,24 @@ final class OpenServer implements AutoCloseable {
         system = newSystem(settings);
         admission = new Admission(limits);
         topology.publish(FakeTopology.of(3, "default", 16));
-        var behind = new GrpcServer.Behind(partitions, changes, topology, answerers(admin), ready::get, metrics);
-        server = GrpcServer.open(system, "127.0.0.1", grpc, admission, protection, behind)
+        var services = new GrpcServer.Services(
+                partitions, changes, new Routing(topology), answerers(admin), ready::get, metrics);
+        server = GrpcServer.open(system, "127.0.0.1", grpc, admission, protection, services)
                 .toCompletableFuture()
                 .join();
         channel = newChannel();
     }
 
     /** All that a server needs for the services Admin and Http. */
-    static List<Object> answerers(FakeAdmin admin) {
+    public static List<Object> answerers(FakeAdmin admin) {
         var answerers = new ArrayList<>(admin.answerers);
-        answerers.add(new KeyBrowser(new FakePartitions(), new FakeTopology(), LIMITS));
+        answerers.add(new KeyBrowser(new FakePartitions(), new Routing(new FakeTopology()), LIMITS));
         answerers.add(new SettingsReport(ConfigFactory.empty()));
         answerers.add(new LogLevels());
         return answerers;
     }
 
-    static ActorSystem<?> newSystem() {
+    public static ActorSystem<?> newSystem() {
         return newSystem("");
     }
 
@@ -88,7 +91,7 @@ final class OpenServer implements AutoCloseable {
         return ActorSystem.create(Behaviors.empty(), "server", config);
     }
 
-    ManagedChannel newChannel() {
+    public ManagedChannel newChannel() {
         return NettyChannelBuilder.forAddress(server.address()).usePlaintext().build();
     }
 
@@ -101,7 +104,7 @@ final class OpenServer implements AutoCloseable {
     }
 
     /** A detail of an error, as the client sees it. */
-    static <T extends Message> T detail(StatusRuntimeException failure, Class<T> type) {
+    public static <T extends Message> T detail(StatusRuntimeException failure, Class<T> type) {
         try {
             for (Any any : StatusProto.fromThrowable(failure).getDetailsList()) {
                 if (any.is(type)) {

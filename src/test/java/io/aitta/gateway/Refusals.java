@@ -11,14 +11,14 @@ import io.grpc.StatusRuntimeException;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 
 /** A call that was refused, read as a client reads it. */
-record Refusals(StatusRuntimeException failure) {
-    static Refusals refused(ThrowingCallable call) {
+public record Refusals(StatusRuntimeException failure) {
+    public static Refusals refused(ThrowingCallable call) {
         StatusRuntimeException failure = catchThrowableOfType(StatusRuntimeException.class, call);
         assertThat(failure).as("the call was not refused").isNotNull();
         return new Refusals(failure);
     }
 
-    Refusals with(Status.Code code, String reason) {
+    public Refusals with(Status.Code code, String reason) {
         assertThat(failure.getStatus().getCode()).as(failure.getMessage()).isEqualTo(code);
         ErrorInfo info = OpenServer.detail(failure, ErrorInfo.class);
         assertThat(info.getReason()).isEqualTo(reason);
@@ -26,12 +26,12 @@ record Refusals(StatusRuntimeException failure) {
         return this;
     }
 
-    Refusals saying(String... parts) {
+    public Refusals saying(String... parts) {
         assertThat(failure.getStatus().getDescription()).contains(parts);
         return this;
     }
 
-    Refusals blaming(String field) {
+    public Refusals blaming(String field) {
         BadRequest bad = OpenServer.detail(failure, BadRequest.class);
         assertThat(bad.getFieldViolationsList())
                 .extracting(BadRequest.FieldViolation::getField)
@@ -39,7 +39,7 @@ record Refusals(StatusRuntimeException failure) {
         return this;
     }
 
-    Refusals toBeRetried() {
+    public Refusals toBeRetried() {
         RetryInfo retry = OpenServer.detail(failure, RetryInfo.class);
         assertThat(retry.getRetryDelay().getSeconds() + retry.getRetryDelay().getNanos())
                 .isPositive();

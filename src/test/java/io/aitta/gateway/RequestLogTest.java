@@ -198,7 +198,7 @@ class RequestLogTest {
         var call = TestCalls.within(java.time.Duration.ofSeconds(1));
         var problem = Problem.of(ErrorReason.OVERLOADED, "later");
         for (int i = 0; i < 5; i++) {
-            few.tell(call.facts(), problem, io.aitta.metrics.Outcome.OVERLOADED, 1);
+            few.log(call.facts(), problem, io.aitta.metrics.Outcome.OVERLOADED, 1);
         }
         assertThat(problems()).hasSize(2);
     }

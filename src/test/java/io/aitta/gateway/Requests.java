@@ -13,61 +13,61 @@ import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TimeToLiveRequest;
 
 /** Short methods that create requests for the table {@code default}. */
-final class Requests {
+public final class Requests {
     private Requests() {}
 
-    static ByteString utf8(String text) {
+    public static ByteString utf8(String text) {
         return ByteString.copyFromUtf8(text);
     }
 
-    static GetRequest.Builder get(String key) {
+    public static GetRequest.Builder get(String key) {
         return GetRequest.newBuilder().setTable("default").setKey(utf8(key));
     }
 
-    static ExistsRequest.Builder exists(String key) {
+    public static ExistsRequest.Builder exists(String key) {
         return ExistsRequest.newBuilder().setTable("default").setKey(utf8(key));
     }
 
-    static TimeToLiveRequest.Builder timeToLive(String key) {
+    public static TimeToLiveRequest.Builder timeToLive(String key) {
         return TimeToLiveRequest.newBuilder().setTable("default").setKey(utf8(key));
     }
 
-    static SetRequest.Builder set(String key, String value) {
+    public static SetRequest.Builder set(String key, String value) {
         return SetRequest.newBuilder().setTable("default").setKey(utf8(key)).setValue(utf8(value));
     }
 
-    static DeleteRequest.Builder delete(String key) {
+    public static DeleteRequest.Builder delete(String key) {
         return DeleteRequest.newBuilder().setTable("default").setKey(utf8(key));
     }
 
-    static AppendRequest.Builder append(String key, String value) {
+    public static AppendRequest.Builder append(String key, String value) {
         return AppendRequest.newBuilder().setTable("default").setKey(utf8(key)).setValue(utf8(value));
     }
 
-    static IncrementRequest.Builder increment(String key, long amount) {
+    public static IncrementRequest.Builder increment(String key, long amount) {
         return IncrementRequest.newBuilder()
                 .setTable("default")
                 .setKey(utf8(key))
                 .setAmount(amount);
     }
 
-    static ExpireRequest.Builder expire(String key, long millis) {
+    public static ExpireRequest.Builder expire(String key, long millis) {
         return ExpireRequest.newBuilder().setTable("default").setKey(utf8(key)).setTimeToLiveMillis(millis);
     }
 
-    static PersistRequest.Builder persist(String key) {
+    public static PersistRequest.Builder persist(String key) {
         return PersistRequest.newBuilder().setTable("default").setKey(utf8(key));
     }
 
-    static Condition absent() {
+    public static Condition absent() {
         return Condition.newBuilder().setExists(false).build();
     }
 
-    static Condition hasVersion(long version) {
+    public static Condition hasVersion(long version) {
         return Condition.newBuilder().setVersion(version).build();
     }
 
-    static Condition hasValue(String value) {
+    public static Condition hasValue(String value) {
         return Condition.newBuilder().setValue(utf8(value)).build();
     }
 }

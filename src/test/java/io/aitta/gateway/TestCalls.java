@@ -7,13 +7,13 @@ import io.aitta.metrics.Tracing;
 import java.time.Duration;
 
 /** Creates the {@link Call} that the server would pass, for tests that call a service directly. */
-final class TestCalls {
-    static final MetricsSettings SETTINGS =
+public final class TestCalls {
+    public static final MetricsSettings SETTINGS =
             new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000);
 
     private TestCalls() {}
 
-    static Call within(Duration time) {
+    public static Call within(Duration time) {
         long now = System.nanoTime();
         var operation = new Metrics(SETTINGS, Tracing.off(), "test").requests().operation("test", Kind.OTHER);
         return new Call(now + time.toNanos(), new CallFacts(operation, Origin.UNKNOWN, now));

@@ -6,7 +6,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
-import com.google.rpc.Code;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.CreateTableResponse;
@@ -64,9 +65,7 @@ class ApiServerTest {
 
     private static CompletableFuture<ChangeResponse> drained(DrainNodeRequest request) {
         return switch (request.getNode()) {
-            case "busy" ->
-                CompletableFuture.failedFuture(ApiProblem.of(Code.RESOURCE_EXHAUSTED, "OVERLOADED", "not now")
-                        .retriedAfter(50));
+            case "busy" -> CompletableFuture.failedFuture(Problem.of(ErrorReason.OVERLOADED, "not now"));
             case "broken" -> throw new IllegalStateException("a fault");
             default ->
                 CompletableFuture.completedFuture(ChangeResponse.newBuilder()

@@ -9,7 +9,8 @@ import ch.qos.logback.core.read.ListAppender;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
-import com.google.rpc.Code;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.security.AuditLog;
 import io.aitta.security.TokenAccess;
@@ -139,8 +140,8 @@ class HttpAuditTest {
                     .matches("refused: who=anyone" + FROM_HERE + "action=\"http /metrics\" reason=STRANGE_HOST .*");
         }
         logged.list.clear();
-        HttpGuard strangersOnly = (request, wanted) -> HttpGuard.Verdict.refused(
-                "anyone", ApiProblem.of(Code.PERMISSION_DENIED, "NOT_ON_LOOPBACK", "from this machine only"));
+        HttpGuard strangersOnly = (request, wanted) ->
+                HttpGuard.Verdict.refused("anyone", Problem.of(ErrorReason.NOT_ON_LOOPBACK, "from this machine only"));
         try (var server = new OpenHttpServer(strangersOnly, routes())) {
             server.get("/aitta/v1/topology");
             assertThat(onlyLine()).contains("action=\"http GetTopology\" reason=NOT_ON_LOOPBACK");
@@ -152,7 +153,7 @@ class HttpAuditTest {
     void refusals_are_bounded() throws Exception {
         try (var server = new OpenHttpServer(
                 (request, wanted) -> HttpGuard.Verdict.refused(
-                        HttpGuard.NOBODY_KNOWS, ApiProblem.of(Code.UNAUTHENTICATED, "NO_TOKEN", "a token is wanted")),
+                        HttpGuard.NOBODY_KNOWS, Problem.of(ErrorReason.NO_TOKEN, "a token is wanted")),
                 routes())) {
             long begun = System.nanoTime();
             for (int i = 0; i < 300; i++) {
@@ -176,7 +177,7 @@ class HttpAuditTest {
 
     private static CompletionStage<Message> answer(MethodDescriptor method, Message request, long deadlineNanos) {
         if (request.toString().contains("missing")) {
-            return CompletableFuture.failedFuture(ApiProblem.of(Code.NOT_FOUND, "NODE_NOT_FOUND", "there is none"));
+            return CompletableFuture.failedFuture(Problem.of(ErrorReason.NODE_NOT_FOUND, "there is none"));
         }
         return CompletableFuture.completedFuture(DynamicMessage.getDefaultInstance(method.getOutputType()));
     }

@@ -3,8 +3,9 @@ package io.aitta.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import com.google.rpc.Code;
 import io.aitta.config.ConfigException;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.http.HttpRequest;
@@ -25,8 +26,8 @@ class HttpServerTest {
                 (request, wanted) -> new HttpGuard.Verdict(
                         "someone",
                         request.getHeader("forbidden")
-                                .map(header -> ApiProblem.of(
-                                        Code.UNAUTHENTICATED, "NO_TOKEN", wanted.need() + " " + wanted.action()))),
+                                .map(header ->
+                                        Problem.of(ErrorReason.NO_TOKEN, wanted.need() + " " + wanted.action()))),
                 List.of(),
                 Directives.path("metrics", () -> Directives.get(() -> Directives.complete("all is well"))));
     }
@@ -122,7 +123,7 @@ class HttpServerTest {
         try (var taken = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             int port = taken.getLocalPort();
             Throwable failure =
-                    catchThrowable(() -> server.open(port, server.behind(new LoopbackGuard("127.0.0.1"), List.of())));
+                    catchThrowable(() -> server.open(port, server.services(new LoopbackGuard("127.0.0.1"), List.of())));
             assertThat(failure).hasCauseInstanceOf(ConfigException.class);
             assertThat(failure.getCause())
                     .hasMessageContainingAll("127.0.0.1:" + port, "another process has this port", "--http-port");

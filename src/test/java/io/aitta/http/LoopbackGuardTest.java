@@ -2,6 +2,7 @@ package io.aitta.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.gateway.Problem;
 import io.aitta.http.HttpGuard.Need;
 import io.aitta.http.HttpGuard.Wanted;
 import java.net.InetSocketAddress;
@@ -29,8 +30,7 @@ class LoopbackGuardTest {
     @ParameterizedTest
     @EnumSource(Need.class)
     void all_others_may_ask_for_health(Need need) {
-        assertThat(refusal("10.0.0.7", "10.0.0.1", need)
-                        .map(refusal -> refusal.error().getReason()))
+        assertThat(refusal("10.0.0.7", "10.0.0.1", need).map(refusal -> refusal.reason()))
                 .isEqualTo(need == Need.NOTHING ? Optional.empty() : Optional.of("NOT_ON_LOOPBACK"));
     }
 
@@ -49,12 +49,11 @@ class LoopbackGuardTest {
     @ParameterizedTest
     @ValueSource(strings = {"evil.example", "127.0.0.1.evil.example", "localhost.evil.example", "a1"})
     void a_page_of_another_name_that_was_made_to_lead_here_is_refused(String host) {
-        assertThat(refusal("127.0.0.1", host, Need.READ)
-                        .map(refusal -> refusal.error().getReason()))
+        assertThat(refusal("127.0.0.1", host, Need.READ).map(refusal -> refusal.reason()))
                 .contains("STRANGE_HOST");
     }
 
-    private Optional<ApiProblem> refusal(String caller, String host, Need need) {
+    private Optional<Problem> refusal(String caller, String host, Need need) {
         var request = HttpRequest.create("/somewhere")
                 .addHeader(Host.create(host))
                 .addAttribute(AttributeKeys.remoteAddress, RemoteAddress.create(new InetSocketAddress(caller, 40_000)));

@@ -9,9 +9,9 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
-import io.aitta.proto.v1.AdminProto;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
 import io.aitta.proto.v1.ApiError;
-import io.aitta.proto.v1.HttpProto;
 import java.net.http.HttpRequest;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -33,10 +33,9 @@ class OpenApiTest {
 
     @BeforeAll
     static void open() throws Exception {
-        ApiRoute.Calls calls = (method, request, deadlineNanos) -> CompletableFuture.failedFuture(
-                ApiProblem.of(com.google.rpc.Code.UNAVAILABLE, "TOLD", method.getName()));
-        routes = new ArrayList<>(ApiRoute.of(AdminProto.getDescriptor().findServiceByName("Admin"), calls));
-        routes.addAll(ApiRoute.of(HttpProto.getDescriptor().findServiceByName("Http"), calls));
+        ApiRoute.Calls calls = (method, request, deadlineNanos) ->
+                CompletableFuture.failedFuture(Problem.of(ErrorReason.NO_PRIMARY, method.getName()));
+        routes = ApiRoute.all(calls);
         server = new OpenHttpServer(routes);
         document = JSON.readTree(server.get("/aitta/v1/openapi.json").body());
     }
@@ -70,7 +69,7 @@ class OpenApiTest {
                     String name = operation.getValue().at("/operationId").textValue();
                     assertThat(response.statusCode()).as(filled).isNotIn(405, 415);
                     assertThat(response.body()).as(filled).doesNotContain("PATH_UNKNOWN");
-                    if (response.body().contains("TOLD")) {
+                    if (response.body().contains("\"reason\":\"NO_PRIMARY\"")) {
                         assertThat(response.body()).as(filled).contains("\"message\":\"" + name + "\"");
                     }
                 }));

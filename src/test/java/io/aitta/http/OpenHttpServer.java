@@ -43,18 +43,11 @@ final class OpenHttpServer implements AutoCloseable {
                         """));
         var setup = ActorSystemSetup.create(BootstrapSetup.create(config));
         system = ActorSystem.create(Behaviors.empty(), "admin", setup);
-        server = open(0, behind(guard, routes, pages));
+        server = open(0, services(guard, routes, pages));
     }
 
-    HttpServer.Behind behind(HttpGuard guard, List<ApiRoute> routes, Route... pages) {
-        return new HttpServer.Behind(
-                health,
-                guard,
-                new AuditLog(),
-                routes,
-                failure -> Optional.empty(),
-                Duration.ofSeconds(5),
-                List.of(pages));
+    HttpServer.Services services(HttpGuard guard, List<ApiRoute> routes, Route... pages) {
+        return new HttpServer.Services(health, guard, new AuditLog(), routes, Duration.ofSeconds(5), List.of(pages));
     }
 
     /** Opens another server, which closes connections that are idle for this time. */
@@ -67,15 +60,15 @@ final class OpenHttpServer implements AutoCloseable {
                         "127.0.0.1",
                         new HttpSettings(0),
                         Optional.empty(),
-                        behind(new LoopbackGuard("127.0.0.1"), List.of()),
+                        services(new LoopbackGuard("127.0.0.1"), List.of()),
                         limits.withTimeouts(timeouts))
                 .toCompletableFuture()
                 .join();
     }
 
     /** Opens another server in the same actor system. */
-    HttpServer open(int port, HttpServer.Behind behind) {
-        return HttpServer.open(system, "127.0.0.1", new HttpSettings(port), Optional.empty(), behind)
+    HttpServer open(int port, HttpServer.Services services) {
+        return HttpServer.open(system, "127.0.0.1", new HttpSettings(port), Optional.empty(), services)
                 .toCompletableFuture()
                 .join();
     }

@@ -2,6 +2,7 @@ package io.aitta.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.gateway.Problem;
 import io.aitta.http.HttpGuard.Need;
 import io.aitta.http.HttpGuard.Wanted;
 import io.aitta.security.TokenAccess;
@@ -109,7 +110,7 @@ class TokenGuardTest {
                 .map(TokenGuardTest::inShort);
     }
 
-    private static String inShort(ApiProblem refusal) {
-        return refusal.status() + " " + refusal.error().getReason();
+    private static String inShort(Problem refusal) {
+        return ApiServer.status(refusal) + " " + refusal.reason();
     }
 }

@@ -37,7 +37,7 @@ final class JournalBench {
     private static void next(
             Journal journal, String id, long n, byte[] payload, AtomicInteger rows, CountDownLatch done, long until) {
         if (n % 500 == 0) {
-            journal.purge().purge(id, n - 400);
+            journal.binlogs().purge(id, n - 400);
         }
         Rig.write(journal, id, n, payload).thenRun(() -> {
             rows.incrementAndGet();

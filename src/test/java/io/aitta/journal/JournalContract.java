@@ -58,8 +58,8 @@ abstract class JournalContract {
     }
 
     private List<Long> sequenceNumbers(String id, long from, long to, long bytes) {
-        return Rig.await(journal.reader(kit.system()).read(id, from, to, bytes)).stream()
-                .map(BinlogReader.Row::sequenceNumber)
+        return Rig.await(journal.binlogs().read(id, from, to, bytes)).stream()
+                .map(Binlogs.Row::sequenceNumber)
                 .toList();
     }
 
@@ -70,7 +70,7 @@ abstract class JournalContract {
         restart();
         assertThat(add("a", 1, 0)).isEqualTo(4);
         assertThat(add("b", 1, 0)).isEqualTo(13);
-        assertThat(journal.reader(kit.system()).persistenceIds()).contains("a", "b");
+        assertThat(journal.binlogs().persistenceIds()).contains("a", "b");
     }
 
     @Test
@@ -80,20 +80,18 @@ abstract class JournalContract {
         assertThat(sequenceNumbers("a", 1, 100, 2_500)).containsExactly(1L, 2L);
         assertThat(sequenceNumbers("a", 4, 100, 10)).as("always at least one").containsExactly(4L);
         assertThat(sequenceNumbers("nobody", 1, 100, 10)).isEmpty();
-        Object event = Rig.await(journal.reader(kit.system()).read("a", 1, 1, 10))
-                .get(0)
-                .event();
-        assertThat((byte[]) event).hasSize(1000);
+        byte[] event = Rig.await(journal.binlogs().read("a", 1, 1, 10)).get(0).event();
+        assertThat(event).hasSize(1000);
     }
 
     @Test
     void aPurgedBinlogGoesOnWhereItWasAfterARestart() {
         add("a", 600, 10);
         add("b", 5, 10);
-        assertThat(Rig.await(journal.purge().purge("a", 590))).isEqualTo(590);
+        assertThat(Rig.await(journal.binlogs().purge("a", 590))).isEqualTo(590);
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).first().isEqualTo(591L);
-        assertThat(Rig.await(journal.reader(kit.system()).size("a"))).isEqualTo(new BinlogReader.Size(10, 100));
-        assertThat(Rig.await(journal.reader(kit.system()).size("b")).rows()).isEqualTo(5);
+        assertThat(Rig.await(journal.binlogs().size("a"))).isEqualTo(new Binlogs.Size(10, 100));
+        assertThat(Rig.await(journal.binlogs().size("b")).rows()).isEqualTo(5);
         restart();
         assertThat(add("a", 1, 10)).as("state from the snapshot").isEqualTo(601);
     }
@@ -102,12 +100,12 @@ abstract class JournalContract {
     void purgeKeepsTheNewestRowAndTheNewestSnapshot() {
         add("a", 25, 10);
         add("a", 15, 10);
-        Rig.await(journal.purge().purge("a", Long.MAX_VALUE));
+        Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE));
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(40L);
         assertThat(snapshots("a")).containsExactly(40L);
         assertThat(Rig.read(journal, "a", BinlogRows::highest)).isEqualTo(40);
-        assertThat(Rig.await(journal.purge().purge("a", Long.MAX_VALUE))).isZero();
-        assertThat(Rig.await(journal.purge().purge("nobody", 7))).isZero();
+        assertThat(Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE))).isZero();
+        assertThat(Rig.await(journal.binlogs().purge("nobody", 7))).isZero();
     }
 
     private List<Long> snapshots(String id) {
@@ -125,7 +123,7 @@ abstract class JournalContract {
     @Test
     void theSequenceNumberSurvivesEvenThePluginsOwnDelete() {
         add("a", 7, 10);
-        Rig.await(journal.purge().delete("a", 100));
+        Rig.await(journal.binlogs().delete("a", 100));
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).isEmpty();
         restart();
         assertThat(Rig.read(journal, "a", BinlogRows::highest)).isEqualTo(7);
@@ -152,8 +150,8 @@ abstract class JournalContract {
     void aDroppedReplicaIsAsIfItHadNeverBeen() {
         add("a", 300, 10);
         add("b", 2, 10);
-        assertThat(Rig.await(journal.purge().drop("a"))).isEqualTo(300);
-        assertThat(journal.reader(kit.system()).persistenceIds()).contains("b").doesNotContain("a");
+        assertThat(Rig.await(journal.binlogs().drop("a"))).isEqualTo(300);
+        assertThat(journal.binlogs().persistenceIds()).contains("b").doesNotContain("a");
         assertThat(add("a", 1, 10)).isEqualTo(1);
         restart();
         assertThat(add("a", 1, 10)).isEqualTo(2);
@@ -163,7 +161,7 @@ abstract class JournalContract {
     @Test
     void aRowOfTheLargestSizeFitsAndOneThatIsLargerIsRefusedWithItsSize() {
         add("a", 1, EventRow.MAX_PAYLOAD);
-        assertThat(Rig.await(journal.reader(kit.system()).size("a")).bytes()).isEqualTo(EventRow.MAX_PAYLOAD);
+        assertThat(Rig.await(journal.binlogs().size("a")).bytes()).isEqualTo(EventRow.MAX_PAYLOAD);
         assertThatThrownBy(() -> Rig.await(Rig.write(journal, "a", 2, new byte[EventRow.MAX_PAYLOAD + 1])))
                 .isInstanceOf(JournalException.class)
                 .hasMessageContaining("1000001 bytes")
@@ -181,8 +179,7 @@ abstract class JournalContract {
         }
         good.forEach(Rig::await);
         bad.forEach(write -> assertThatThrownBy(() -> Rig.await(write)).isNotNull());
-        assertThat(Rig.await(journal.reader(kit.system()).size("a")).rows()).isEqualTo(1);
-        assertThat(Rig.await(journal.reader(kit.system()).size("good-3")).rows())
-                .isEqualTo(20);
+        assertThat(Rig.await(journal.binlogs().size("a")).rows()).isEqualTo(1);
+        assertThat(Rig.await(journal.binlogs().size("good-3")).rows()).isEqualTo(20);
     }
 }

@@ -3,11 +3,17 @@ package io.aitta.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.metrics.JournalMetrics;
+import java.io.NotSerializableException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
@@ -23,6 +29,7 @@ class JournalFailureTest {
     private Journal journal;
     private final Set<Long> acknowledged = new ConcurrentSkipListSet<>();
     private long next = 1;
+    private volatile boolean begun;
 
     @BeforeEach
     void open() {
@@ -89,6 +96,71 @@ class JournalFailureTest {
             isReadable();
             assertAllThere();
         }
+    }
+
+    @Test
+    void aReadThatFailsWithAnUndeclaredExceptionIsAnswered() {
+        writeSome(1);
+        assertAllThere();
+        var read = journal.read("a", 0, (rows, replica) -> throwUndeclared(new NotSerializableException("an event")));
+        assertThatThrownBy(() -> read.get(20, TimeUnit.SECONDS)).hasRootCauseInstanceOf(NotSerializableException.class);
+        assertAllThere();
+    }
+
+    @Test
+    void aReadThatFailsWithAnErrorIsAnswered() {
+        writeSome(1);
+        var read = journal.read("a", 0, (rows, replica) -> {
+            throw new NoClassDefFoundError("a class whose file was replaced");
+        });
+        assertThatThrownBy(() -> read.get(20, TimeUnit.SECONDS)).hasRootCauseInstanceOf(NoClassDefFoundError.class);
+        assertAllThere();
+    }
+
+    /** Nobody would start the writer's thread again, and all replicas of the node would wait for it. */
+    @Test
+    void theWriterOutlivesAnErrorWhileItTidiesUpOrOpensTheDatabase() throws Exception {
+        var settings = JournalSettings.from(Rig.rocks(directory.resolve("other")));
+        var errors = new LinkedBlockingQueue<>(List.of("tidy", "openForWriting"));
+        var real = new RocksDatabase(settings);
+        var database = (JournalDatabase) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {JournalDatabase.class}, (self, method, arguments) -> {
+                    if (begun && method.getName().equals(errors.peek())) {
+                        throw new NoClassDefFoundError(errors.remove());
+                    }
+                    try {
+                        return method.invoke(real, arguments);
+                    } catch (InvocationTargetException failure) {
+                        throw failure.getCause();
+                    }
+                });
+        try (var writer = new JournalWriter(database, settings, new ReplicaNumbers(), JournalMetrics.none())) {
+            begun = true;
+            long next = 1;
+            while (!errors.isEmpty() || next < 3) {
+                var row = Rig.row(next, new byte[10]);
+                try {
+                    writer.insert("a", List.of(row)).get(20, TimeUnit.SECONDS);
+                    next++;
+                } catch (java.util.concurrent.ExecutionException failed) {
+                    assertThat(failed).hasCauseInstanceOf(JournalException.class);
+                }
+            }
+        }
+    }
+
+    @Test
+    void aResultThatCannotBeConvertedFailsItsFuture() {
+        var read = Futures.toScala(CompletableFuture.completedFuture("a row"), row -> {
+            throw new IllegalStateException("it does not decode");
+        });
+        assertThat(read.isCompleted()).isTrue();
+        assertThat(read.value().get().isFailure()).isTrue();
+    }
+
+    @SuppressWarnings("unchecked")
+    private static <E extends Exception> int throwUndeclared(Exception failure) throws E {
+        throw (E) failure;
     }
 
     private boolean isReadable() {

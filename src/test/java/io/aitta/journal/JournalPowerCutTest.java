@@ -90,7 +90,7 @@ class JournalPowerCutTest {
         long to = of(id).isEmpty() ? 0 : of(id).last() - 20;
         if (to > 0) {
             purged.merge(id, to, Math::max);
-            journal.purge().purge(id, to);
+            journal.binlogs().purge(id, to);
         }
     }
 

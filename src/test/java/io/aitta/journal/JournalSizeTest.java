@@ -67,7 +67,7 @@ class JournalSizeTest {
             inFlight.release();
         });
         if (n % KEPT == 0) {
-            journal.purge().purge(id, n - KEPT);
+            journal.binlogs().purge(id, n - KEPT);
         }
         return payload.length;
     }

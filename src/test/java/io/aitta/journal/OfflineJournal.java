@@ -76,7 +76,7 @@ public final class OfflineJournal {
                     journal,
                     persistenceId,
                     (binlog, replica) -> binlog.checkpoint(replica, Long.MAX_VALUE, Long.MAX_VALUE));
-            Rig.await(journal.purge().drop(persistenceId));
+            Rig.await(journal.binlogs().drop(persistenceId));
             var writer = journal.of(persistenceId).writer();
             Rig.await(writer.insert(persistenceId, rows));
             if (checkpoint.isPresent()) {

@@ -201,14 +201,13 @@ public final class SimulatedDisk {
         }
     }
 
-    /** Returns a reader of the binlogs on this disk. */
-    public BinlogReader reader() {
-        return new BinlogReader(null, null) {
+    /** Returns access to the binlogs on this disk without their actors. */
+    public Binlogs binlogs() {
+        return new Binlogs(null) {
             @Override
-            public CompletionStage<List<BinlogReader.Row>> read(
-                    String persistenceId, long from, long to, long maxBytes) {
+            public CompletionStage<List<Binlogs.Row>> read(String persistenceId, long from, long to, long maxBytes) {
                 return SimulatedDisk.this.read(() -> {
-                    var found = new ArrayList<BinlogReader.Row>();
+                    var found = new ArrayList<Binlogs.Row>();
                     long bytes = 0;
                     for (var row :
                             rowsOf(persistenceId).subMap(from, true, to, true).values()) {
@@ -217,17 +216,12 @@ public final class SimulatedDisk {
                         if (!found.isEmpty() && bytes > maxBytes) {
                             break;
                         }
-                        found.add(new BinlogReader.Row(row.sequenceNr(), payload));
+                        found.add(new Binlogs.Row(row.sequenceNr(), payload));
                     }
                     return found;
                 });
             }
-        };
-    }
 
-    /** Returns the means to purge the binlogs on this disk. */
-    public BinlogPurge purge() {
-        return new BinlogPurge(null) {
             @Override
             public CompletionStage<Long> purge(String persistenceId, long toSequence) {
                 var removed = new CompletableFuture<Long>();

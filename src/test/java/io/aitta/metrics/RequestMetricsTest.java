@@ -22,7 +22,7 @@ class RequestMetricsTest {
     private final RequestMetrics.Operation set = requests.operation("set", Kind.WRITE);
 
     {
-        requests.tablesAre(tables::contains);
+        requests.setKnownTables(tables::contains);
     }
 
     @AfterEach

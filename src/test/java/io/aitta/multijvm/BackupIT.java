@@ -84,8 +84,7 @@ class BackupIT {
         }
         stage.say("nothing is left of the cluster");
 
-        var another = stage.cluster(Cluster.Plan.of(3)).start();
-        another.awaitWhole();
+        var another = stage.shared(Cluster.Plan.of(3));
         restore(another);
         assertThat(another.partitionsOf(TABLE)).isEqualTo(5);
         findAll(another, beforeMark);
@@ -170,7 +169,7 @@ class BackupIT {
         var manifest = backup.run();
         double seconds = (System.nanoTime() - begun) / 1e9;
         assertThat(killed).isTrue();
-        assertThat(manifest.whole()).isTrue();
+        assertThat(manifest.holdsAllData()).isTrue();
         assertThat(manifest.events()).isGreaterThanOrEqualTo(before.size());
         stage.say(
                 "whole backup under load, with the loss of a node: %,d keys, %,d bytes in %.2f s (%,.0f keys/s)",

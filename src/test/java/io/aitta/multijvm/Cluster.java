@@ -1,6 +1,7 @@
 package io.aitta.multijvm;
 
 import io.aitta.cli.Aitta;
+import io.aitta.cli.node.HugePages;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -219,6 +220,12 @@ final class Cluster implements AutoCloseable {
         return client;
     }
 
+    /** Closes all clients, which would otherwise go on to watch the topology. */
+    void closeClients() {
+        clients.forEach(AittaClient::close);
+        clients.clear();
+    }
+
     // ---- start, stop and network faults -------------------------------------------------------------------------
 
     /** Adds nodes to the cluster, all at once; returns when they are ready. */
@@ -249,6 +256,7 @@ final class Cluster implements AutoCloseable {
     /** @param seeds in this order */
     void begin(NodeProcess node, List<NodeProcess> seeds) {
         var jvm = new ArrayList<>(jvmOptions(plan.heap()));
+        jvm.addAll(HugePages.option());
         jvm.addAll(NodeClasses.options());
         node.start(jvm, plan.main(), seeds.stream().map(NodeProcess::seed).toList(), plan.settings());
     }
@@ -357,7 +365,7 @@ final class Cluster implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        clients.forEach(AittaClient::close);
+        closeClients();
         nodes.parallelStream().forEach(NodeProcess::end);
         left.forEach(NodeProcess::end);
         links.close();

@@ -27,8 +27,7 @@ class DamageIT {
 
     @Test
     void aPlantedDifferenceAndAPlantedDamagedRowAreFoundNamedAndHealed() {
-        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
-        cluster.awaitWhole();
+        var cluster = stage.shared(Cluster.Plan.of(3));
         var n1 = cluster.node("n1");
         var n3 = cluster.node("n3");
         var shell = new Shell(n1.endpoint().toString());

@@ -13,10 +13,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -35,19 +35,12 @@ class ExamplesIT {
     @TempDir
     static Path dir;
 
-    private static Cluster cluster;
+    @RegisterExtension
+    final Stage stage = new Stage();
 
     @BeforeAll
-    static void start() throws IOException {
+    static void copyProtocol() throws IOException {
         copy(Path.of("src", "main", "proto", "aitta", "v1"));
-        cluster = new Cluster(Cluster.Plan.of(3), dir.resolve("data"), Path.of("target", "multijvm", "ExamplesIT"));
-        // The tests install what the examples need while the nodes start.
-        cluster.nodes().forEach(cluster::begin);
-    }
-
-    @AfterAll
-    static void stop() throws IOException {
-        cluster.close();
     }
 
     @Test
@@ -57,7 +50,7 @@ class ExamplesIT {
         var example = copy(Path.of("examples", "javascript"));
         install("npm", "--prefix", example.toString(), "ci", "--no-audit", "--no-fund", "--fetch-retries=1");
         var program = example.resolve("example.js").toString();
-        cluster.awaitWhole();
+        var cluster = stage.shared(Cluster.Plan.of(3));
         for (var node : List.of(cluster.node(1), cluster.node(2))) {
             assertPrinted(run("node", program, node.endpoint().toString()), expected("true", "false", "70,30"));
         }
@@ -99,7 +92,7 @@ class ExamplesIT {
         assertThat(generated.status()).as(generated.err()).isZero();
         var expected = expected("True", "False", "[70, 30]");
         var program = example.resolve("example.py").toString();
-        cluster.awaitWhole();
+        var cluster = stage.shared(Cluster.Plan.of(3));
         // The pipeline is shown in JavaScript only.
         assertPrinted(
                 run(python, program, cluster.node(1).endpoint().toString()), expected.subList(0, expected.size() - 1));

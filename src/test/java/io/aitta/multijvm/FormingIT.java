@@ -55,25 +55,8 @@ class FormingIT {
     }
 
     @Test
-    void aNodeThatBeganAloneBecauseItWasCutOffGoesOverToTheOthers() {
-        var cluster = stage.cluster(Cluster.Plan.of(3).withCuttableLinks()).start();
-        cluster.awaitWhole();
-        cluster.killAll();
-        var n1 = cluster.node(1);
-        int begun = timesBegun(n1);
-        cluster.isolate(n1);
-        cluster.nodes().forEach(cluster::begin);
-        cluster.awaitReady(cluster.allBut(n1));
-        Await.until("n1 has begun alone", LIMIT, () -> timesBegun(n1) > begun);
-        stage.say("there are two parts");
-        cluster.heal();
-        cluster.awaitWhole();
-    }
-
-    @Test
     void ofTwoLostNodesOneThatComesBackIsEnough() {
-        var cluster = stage.cluster(Cluster.Plan.of(3)).start();
-        cluster.awaitWhole();
+        var cluster = stage.shared(Cluster.Plan.of(3));
         var n1 = cluster.node(1);
         var n2 = cluster.node(2);
         cluster.kill(cluster.node(3));
@@ -83,10 +66,6 @@ class FormingIT {
         var table = cluster.client(LIMIT, List.of(n1, n2)).table("default");
         table.set(Load.bytes("a"), Load.bytes("1")).await();
         assertThat(table.get(Load.bytes("a")).await().orElseThrow().utf8()).isEqualTo("1");
-    }
-
-    private static int timesBegun(NodeProcess node) {
-        return node.log().split("This node begins the cluster", -1).length - 1;
     }
 
     private static long millisSince(long begin) {

@@ -40,8 +40,8 @@ class FullDiskIT {
     /** All nodes share one disk, so it gets full for all of them at once. */
     @Test
     void whatAddsDataIsRefusedInTimeAndDeletingMakesRoom() throws Exception {
-        var cluster = stage.cluster(PLAN.with("aitta.health.reserve=700 MiB"));
-        try (var disk = SmallDisk.mount(cluster.node(1).dataDir().getParent(), "1600m");
+        var cluster = stage.cluster(PLAN.with("aitta.health.reserve=600 MiB", "aitta.replication.keep-bytes=1 MiB"));
+        try (var disk = SmallDisk.mount(cluster.node(1).dataDir().getParent(), "1100m");
                 cluster) {
             cluster.start();
             var client = cluster.client(Duration.ofSeconds(10));

@@ -41,6 +41,10 @@ final class Load implements AutoCloseable {
     private static final int COUNT_EVERY = 6;
     /** Pause between two operations of one client. It keeps histories small enough to be checked. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
+    /** The pause while no test waits for the clients. It leaves CPU time for nodes that start. */
+    private static final long LONG_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    /** The time for which clients stay busy after a test has waited for them, because the next fault follows then. */
+    private static final Duration BUSY = Duration.ofSeconds(1);
 
     /** Deadline of the reads that check the data at the end. */
     private static final Duration PATIENT = Duration.ofSeconds(10);
@@ -79,6 +83,7 @@ final class Load implements AutoCloseable {
     private final Tally tally = new Tally(told, failures::add);
     private final List<Pair> pairs = new ArrayList<>();
     private final List<Worker> workers = new ArrayList<>();
+    private volatile long busyUntilNanos;
     private volatile boolean stopped;
 
     private Load(Cluster cluster, String name, Random random, Duration deadline) {
@@ -154,11 +159,16 @@ final class Load implements AutoCloseable {
                     worker.done.incrementAndGet();
                     worker.slowestNanos.accumulateAndGet(System.nanoTime() - begin, Math::max);
                 }
-                LockSupport.parkNanos(PAUSE_NANOS);
+                LockSupport.parkNanos(System.nanoTime() - busyUntilNanos < 0 ? PAUSE_NANOS : LONG_PAUSE_NANOS);
             }
         } catch (RuntimeException | AssertionError e) {
             broken.add(e);
         }
+    }
+
+    /** Makes the clients busy for some time, in which a fault follows. */
+    void beBusy(Duration time) {
+        busyUntilNanos = System.nanoTime() + time.toNanos();
     }
 
     private Client mix(int number, Random random) {
@@ -196,6 +206,7 @@ final class Load implements AutoCloseable {
     void goesOn(int operations) {
         var before = workers.stream().map(worker -> worker.done.get()).toList();
         Await.until(() -> "every client goes on; the last failures: " + lastFailures(), PROGRESS_LIMIT, () -> {
+            beBusy(BUSY);
             assertThat(broken).isEmpty();
             boolean all = true;
             for (int i = 0; i < workers.size(); i++) {

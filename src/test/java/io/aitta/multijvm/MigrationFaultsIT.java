@@ -90,6 +90,7 @@ class MigrationFaultsIT {
                 int number = first + round;
                 var fault =
                         new Fault(STEPS.get(number % STEPS.size()), Victim.values()[number % Victim.values().length]);
+                load.beBusy(Duration.ofSeconds(10));
                 round(cluster, orders, fault);
                 load.goesOn();
             }

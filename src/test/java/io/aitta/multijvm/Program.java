@@ -47,8 +47,8 @@ final class Program implements AutoCloseable {
         }
     }
 
-    /** Starts {@code aitta} with these arguments from the class path. */
-    static Program aitta(Path dir, List<String> words) {
+    /** The command that runs {@code aitta} from the class path, without its arguments. */
+    static List<String> command() {
         var command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx256m",
@@ -60,6 +60,12 @@ final class Program implements AutoCloseable {
                 NodeClasses.classPath(),
                 Aitta.class.getName()));
         command.addAll(1, NodeClasses.options());
+        return command;
+    }
+
+    /** Starts {@code aitta} with these arguments. */
+    static Program aitta(Path dir, List<String> words) {
+        var command = command();
         command.addAll(words);
         return new Program(command, dir, Map.of());
     }

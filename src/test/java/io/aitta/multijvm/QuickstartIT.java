@@ -118,7 +118,7 @@ class QuickstartIT {
             return Program.aitta(dir, words);
         }
         words.add(0, launcher.toString());
-        return Program.of(dir, words, Map.of("AITTA_JAVA_OPTS", "-Xmx256m -XX:TieredStopAtLevel=1"));
+        return Program.of(dir, words, Map.of("AITTA_JAVA_OPTS", "-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1"));
     }
 
     /** Copies the launcher to a directory with the build but no sources, so it cannot build; null if there is no build. */

@@ -7,7 +7,9 @@ import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.ErrorInfo;
+import io.aitta.cli.Shell;
 import io.aitta.client.AittaTable;
+import io.aitta.client.DeleteOutcome;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.AdminGrpc;
@@ -38,10 +40,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,18 +61,17 @@ class RequestsIT {
     static Path dir;
 
     private static Cluster cluster;
-    private static AittaTable table;
 
-    @BeforeAll
-    static void start() {
-        cluster = new Cluster(Cluster.Plan.of(3), dir.resolve("data"), Path.of("target", "multijvm", "RequestsIT"));
-        cluster.start().awaitWhole();
-        table = cluster.client(LIMIT).table("default");
+    @RegisterExtension
+    final Stage stage = new Stage();
+
+    @BeforeEach
+    void takeCluster() {
+        cluster = stage.shared(Cluster.Plan.of(3));
     }
 
-    @AfterAll
-    static void stop() throws IOException {
-        cluster.close();
+    private AittaTable ownTable() {
+        return cluster.client(LIMIT).table(stage.ownTable());
     }
 
     // ---- beyond the limits, over gRPC ----------------------------------------------------------------------------
@@ -257,7 +258,7 @@ class RequestsIT {
     @ParameterizedTest(name = "exit status {0}: {1}")
     @MethodSource("badCommands")
     void aBadCommandHasItsExitStatusAndOneSentence(int status, String sentence, List<String> words) {
-        var result = aitta("", words.toArray(String[]::new));
+        var result = aitta(words.toArray(String[]::new));
         assertThat(result.err()).contains(sentence);
         assertThat(result.err().lines()).hasSize(1);
         assertThat(result.out()).isEmpty();
@@ -268,6 +269,7 @@ class RequestsIT {
 
     @Test
     void valuesOfNoBytesAndOfTheMaximumAndKeysOfTheMaximumComeBackAsTheyWere() {
+        var table = ownTable();
         var key = random(KEY_BYTES);
         var large = random(VALUE_BYTES);
         table.set(key, ByteString.EMPTY).await();
@@ -280,6 +282,7 @@ class RequestsIT {
 
     @Test
     void keysAndValuesMayHoldAnyBytes() {
+        var table = ownTable();
         for (int i = 0; i < 256; i++) {
             var one = ByteString.copyFrom(new byte[] {(byte) i});
             table.set(one, one.concat(one)).await();
@@ -295,20 +298,22 @@ class RequestsIT {
         byte[] value = random(10_000).toByteArray();
         var in = Files.write(dir.resolve("in"), value);
         var out = dir.resolve("out");
-        done(aitta("", "set", "by-file", "--file", in.toString()));
-        done(aitta("", "get", "by-file", "--file", out.toString()));
+        done(aitta("set", "by-file", "--file", in.toString()));
+        done(aitta("get", "by-file", "--file", out.toString()));
         assertThat(out).hasBinaryContent(value);
-        try (var set = Program.aitta(dir, words("set", "by-pipe", "-"))) {
-            done(set.feed(value).result());
+        try (var set = Program.aitta(dir, List.of(words("set", "by-pipe", "-")))) {
+            assertThat(set.feed(value).result().status()).isZero();
         }
-        assertThat(done(aitta("", "get", "by-pipe", "--raw")).outBytes()).isEqualTo(value);
+        assertThat(Program.run(dir, words("get", "by-pipe", "--raw")).outBytes())
+                .isEqualTo(value);
         String hex = HexFormat.of().formatHex(value, 0, 100);
-        done(aitta("", "set", "by-hex", "--hex", hex));
-        assertThat(done(aitta("", "get", "by-hex", "--hex")).out()).isEqualTo(hex + "\n");
+        done(aitta("set", "by-hex", "--hex", hex));
+        assertThat(done(aitta("get", "by-hex", "--hex")).out()).isEqualTo(hex + "\n");
     }
 
     @Test
     void oneRequestOverAllPartitionsSaysOfEveryKeyWhatHappened() {
+        var table = ownTable();
         var entries = entries(2_000, "many-");
         assertThat(table.multiSet(entries).await()).hasSize(2_000).allMatch(WriteOutcome.Written.class::isInstance);
         var reads =
@@ -317,6 +322,18 @@ class RequestsIT {
             assertThat(((ReadOutcome.Found) reads.get(i)).value().bytes())
                     .isEqualTo(entries.get(i).getValue());
         }
+    }
+
+    /** All of them are then in one partition. */
+    @Test
+    void theKeysOfTheLargestRequestMayHaveOneTag() {
+        var table = ownTable();
+        var entries = entries(10_000, "{tag}-");
+        assertThat(table.multiSet(entries).await()).hasSize(10_000).allMatch(WriteOutcome.Written.class::isInstance);
+        assertThat(table.multiDelete(entries.stream().map(Map.Entry::getKey).toList())
+                        .await())
+                .hasSize(10_000)
+                .allMatch(outcome -> outcome.equals(new DeleteOutcome.Deleted(true)));
     }
 
     @Test
@@ -348,22 +365,16 @@ class RequestsIT {
 
     // ---- helpers -------------------------------------------------------------------------------------------------
 
-    private static Program.Result aitta(String input, String... words) {
-        try (var program = Program.aitta(dir, words(words))) {
-            return program.feed(input).result();
-        }
+    private static Shell.Result aitta(String... words) {
+        return new Shell("").run(words(words));
     }
 
-    private static List<String> words(String... words) {
-        var all = new ArrayList<String>();
-        all.add("--endpoints");
-        all.add(cluster.node(2).endpoint().toString());
-        all.addAll(List.of("--timeout", "30s"));
-        all.addAll(List.of(words));
-        return all;
+    private static String[] words(String... words) {
+        var options = Stream.of("--endpoints", cluster.node(2).endpoint().toString(), "--timeout", "30s");
+        return Stream.concat(options, Stream.of(words)).toArray(String[]::new);
     }
 
-    private static Program.Result done(Program.Result result) {
+    private static Shell.Result done(Shell.Result result) {
         assertThat(result.status()).as(result.err()).isZero();
         return result;
     }

@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 /** Moves replicas of a table and transfers its primaries all the time, whatever else happens to the cluster. */
 final class Restless implements AutoCloseable {
     private static final int LONGEST_PAUSE_MILLIS = 1_000;
+    private static final Duration RECOVERY = Duration.ofSeconds(60);
 
     private final Cluster cluster;
     private final String table;
@@ -20,6 +21,7 @@ final class Restless implements AutoCloseable {
     private final AtomicInteger accepted = new AtomicInteger();
     private final AtomicInteger refused = new AtomicInteger();
     private final Thread thread = new Thread(this::run, "restless");
+    private volatile String lastRefusal = "none";
     private volatile boolean stopped;
 
     private Restless(Cluster cluster, String table, Random random) {
@@ -44,6 +46,7 @@ final class Restless implements AutoCloseable {
             } catch (StatusRuntimeException | NoSuchElementException | AssertionError notNow) {
                 // The partition is already moving, a node is down, or no node answers. The next request may succeed.
                 refused.incrementAndGet();
+                lastRefusal = notNow.toString();
             }
             Await.pass(Duration.ofMillis(random.nextInt(LONGEST_PAUSE_MILLIS)));
         }
@@ -70,12 +73,14 @@ final class Restless implements AutoCloseable {
         }
     }
 
-    String summary() {
-        return accepted + " orders were taken, " + refused + " were not";
+    /** Returns when one more order has been taken: call it when the cluster is whole again. */
+    void awaitOneMore() {
+        int before = accepted.get();
+        Await.until(() -> "an order is taken; " + summary(), RECOVERY, () -> accepted.get() > before);
     }
 
-    int accepted() {
-        return accepted.get();
+    String summary() {
+        return "%s orders were taken, %s were not, the last because of %s".formatted(accepted, refused, lastRefusal);
     }
 
     @Override

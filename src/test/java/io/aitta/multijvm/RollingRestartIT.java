@@ -49,6 +49,7 @@ class RollingRestartIT {
                         () -> node + " is to be restarted: " + output(),
                         LIMIT,
                         () -> Files.exists(dir.resolve(node.id + ".please")));
+                load.beBusy(Duration.ofSeconds(2));
                 cluster.stop(node);
                 load.goesOn();
                 cluster.begin(node);
@@ -85,16 +86,7 @@ class RollingRestartIT {
 
     private Process script(String... words) throws IOException {
         var program = dir.resolve("aitta");
-        Files.writeString(
-                program,
-                String.join(
-                        " ",
-                        "#!/bin/sh\nexec",
-                        quoted(Path.of(System.getProperty("java.home"), "bin", "java")),
-                        "-cp",
-                        quoted(NodeClasses.classPath()),
-                        "io.aitta.cli.Aitta",
-                        "\"$@\"\n"));
+        Files.writeString(program, "#!/bin/sh\nexec '" + String.join("' '", Program.command()) + "' \"$@\"\n");
         var command = new java.util.ArrayList<>(List.of("sh", SCRIPT.toString()));
         command.addAll(List.of(words));
         var builder = new ProcessBuilder(command)
@@ -103,10 +95,6 @@ class RollingRestartIT {
         assertThat(program.toFile().setExecutable(true)).isTrue();
         builder.environment().put("AITTA", program.toString());
         return builder.start();
-    }
-
-    private static String quoted(Object word) {
-        return "'" + word + "'";
     }
 
     private String output() {

@@ -43,7 +43,7 @@ class ServeIT {
 
     @Test
     void aDirectoryInUseIsRefusedWithTheProcessThatHasIt() {
-        var cluster = stage.cluster(Cluster.Plan.of(1)).start();
+        var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
         var second = serve("--data-dir", node.dataDir().toString());
         assertThat(second.err())
@@ -124,7 +124,8 @@ class ServeIT {
             var result = Program.run(dir, words.toArray(String[]::new));
             assertThat(result.err())
                     .endsWith("aitta: cannot listen on 127.0.0.1:" + other.getLocalPort()
-                            + ": another process has this port; stop it, or choose another with " + flag + "\n");
+                            + ": another process has this port; stop that process, or choose another port with " + flag
+                            + "\n");
             assertThat(result.status()).isEqualTo(3);
         }
     }
@@ -234,21 +235,19 @@ class ServeIT {
 
     @Test
     void aSecondProcessOfARunningNodesNameIsTurnedAwayAndTheFirstServesOn() {
-        var cluster = stage.cluster(Cluster.Plan.of(1)).start();
+        var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
-        var table = cluster.client(Duration.ofSeconds(5)).table("default");
-        var words = new String[] {
-            "--node-id", node.id, "--data-dir", dir.resolve("other").toString(), "--seeds", node.seed()
-        };
-        try (var second = Program.aitta(dir, serveWords(words))) {
-            for (int i = 0; second.isAlive(); i++) {
-                table.set(Load.bytes("key-" + i % 100), Load.bytes("value")).await();
-            }
-            assertThat(second.result().err()).contains("node " + node.id + " is already running at " + node.seed());
-            assertThat(second.result().status()).isEqualTo(3);
+        try (var client = SteadyClient.on(cluster, "default", Duration.ofSeconds(5))) {
+            var second = serve(
+                    "--node-id", node.id, "--data-dir", dir.resolve("other").toString(), "--seeds", node.seed());
+            assertThat(second.err()).contains("node " + node.id + " is already running at " + node.seed());
+            assertThat(second.status()).isEqualTo(3);
+            client.goesOn(1);
+            assertThat(client.failures()).isEmpty();
         }
-        table.set(Load.bytes("afterwards"), Load.bytes("too")).await();
-        assertThat(cluster.topology().getNodesCount()).isEqualTo(1);
+        assertThat(node.isAlive()).isTrue();
+        assertThat(node.isReady()).isTrue();
+        assertThat(cluster.topology().getNodesCount()).isEqualTo(3);
     }
 
     @Test
@@ -290,7 +289,8 @@ class ServeIT {
             stage.say("%s stopped in %d ms", node, took.toMillis());
             assertThat(load.failures()).as("requests that suffered from it").isEmpty();
             assertThat(took).isLessThan(Duration.ofSeconds(15));
-            assertThat(node.log().substring(loggedBefore)).contains("Primaries of " + node.id + " handed over: true");
+            assertThat(node.log().substring(loggedBefore))
+                    .contains("Node " + node.id + " has handed over all its primaries.");
             Await.until(
                     () -> "no primary is on " + node + ": " + cluster.topology(),
                     Cluster.READY_LIMIT,

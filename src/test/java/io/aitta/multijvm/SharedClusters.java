@@ -2,14 +2,13 @@ package io.aitta.multijvm;
 
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.Table;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
@@ -29,17 +28,7 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
     private int made;
     private int tables;
 
-    private static final class Shared {
-        final Cluster cluster;
-        final Path data;
-        /** The tables that tests have created. They are dropped before the next test begins. */
-        final List<String> tables = new ArrayList<>();
-
-        Shared(Cluster cluster, Path data) {
-            this.cluster = cluster;
-            this.data = data;
-        }
-    }
+    private record Shared(Cluster cluster, Path data) {}
 
     static SharedClusters of(ExtensionContext context) {
         return context.getRoot()
@@ -47,36 +36,38 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
                 .getOrComputeIfAbsent(SharedClusters.class, type -> new SharedClusters(), SharedClusters.class);
     }
 
-    /** A running cluster. Restarts the nodes that earlier tests have killed, and drops the tables that they have created. */
+    /** A running cluster. Restarts the nodes that earlier tests have killed, and removes their clients and tables. */
     Cluster take(Cluster.Plan plan) {
         var shared = clusters.get(plan);
         if (shared == null) {
             if (clusters.size() == MAX) {
                 end(clusters.remove(clusters.keySet().iterator().next()));
             }
-            shared = begin(plan);
+            shared = create(plan);
+            // Before the start, so that a cluster that fails to start is discarded too.
             clusters.put(plan, shared);
+            shared.cluster.start().awaitWhole();
             return shared.cluster;
         }
         var cluster = shared.cluster;
+        cluster.closeClients();
         cluster.nodes().stream().filter(node -> !node.isAlive()).forEach(cluster::begin);
         cluster.awaitWhole();
         var admin = cluster.client(PATIENCE).admin();
-        shared.tables.forEach(table ->
-                admin.dropTable(DropTableRequest.newBuilder().setName(table).build()));
-        shared.tables.clear();
+        cluster.topology().getTablesList().stream()
+                .map(Table::getName)
+                .filter(name -> !name.equals("default") && !name.startsWith("_"))
+                .forEach(name -> admin.dropTable(
+                        DropTableRequest.newBuilder().setName(name).build()));
         return cluster;
     }
 
-    private Shared begin(Cluster.Plan plan) {
+    private Shared create(Cluster.Plan plan) {
         try {
             var data = Files.createTempDirectory("aitta-multijvm-");
             var logs = Path.of("target", "multijvm", "shared-" + ++made);
             Stage.removeAll(logs);
-            var cluster = new Cluster(plan, data, logs);
-            cluster.start();
-            cluster.awaitWhole();
-            return new Shared(cluster, data);
+            return new Shared(new Cluster(plan, data, logs), data);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -84,10 +75,9 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
 
     /** Creates a table for a single test. */
     String ownTable(Cluster.Plan plan) {
-        var shared = clusters.get(plan);
         String table = "test-" + ++tables;
-        shared.tables.add(table);
-        shared.cluster
+        clusters.get(plan)
+                .cluster
                 .client(PATIENCE)
                 .admin()
                 .createTable(CreateTableRequest.newBuilder().setName(table).build());

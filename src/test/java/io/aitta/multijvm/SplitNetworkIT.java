@@ -23,6 +23,7 @@ class SplitNetworkIT {
     /** After this time, one of two nodes that cannot reach each other has been declared dead and tries to join again. */
     private static final Duration LONG_ENOUGH = Duration.ofSeconds(10);
 
+    private static final Duration BEGIN_LIMIT = Duration.ofSeconds(30);
     private static final Duration QUICKLY = Duration.ofMillis(500);
     /** Enough keys to use every partition of the table. */
     private static final int KEYS = 64;
@@ -92,6 +93,25 @@ class SplitNetworkIT {
             load.verify();
             stage.say(load.summary());
         }
+    }
+
+    @Test
+    void aNodeThatBeganAloneBecauseItWasCutOffGoesOverToTheOthers() {
+        var cluster = stage.shared(Cluster.Plan.of(3).withCuttableLinks());
+        cluster.killAll();
+        var n1 = cluster.node(1);
+        int begun = timesBegun(n1);
+        cluster.isolate(n1);
+        cluster.nodes().forEach(cluster::begin);
+        cluster.awaitReady(cluster.allBut(n1));
+        Await.until("n1 has begun alone", BEGIN_LIMIT, () -> timesBegun(n1) > begun);
+        stage.say("there are two parts");
+        cluster.heal();
+        cluster.awaitWhole();
+    }
+
+    private static int timesBegun(NodeProcess node) {
+        return node.log().split("This node begins the cluster", -1).length - 1;
     }
 
     private static boolean refusesAllQuickly(NodeProcess node) {

@@ -41,7 +41,12 @@ final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutio
      */
     Cluster shared(Cluster.Plan plan) {
         sharedPlan = plan;
-        return sharedClusters.take(plan);
+        try {
+            return sharedClusters.take(plan);
+        } catch (RuntimeException | AssertionError broken) {
+            sharedClusters.discard(plan);
+            throw broken;
+        }
     }
 
     /** Creates a table in the shared cluster for this test only. */

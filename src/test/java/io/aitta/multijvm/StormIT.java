@@ -32,8 +32,8 @@ class StormIT {
                     load.goesOn();
                 }
                 cluster.awaitWhole();
+                restless.awaitOneMore();
                 stage.say("%s", restless.summary());
-                assertThat(restless.accepted()).isPositive();
             }
             new Orders(cluster).awaitSettled();
             load.goesOn();

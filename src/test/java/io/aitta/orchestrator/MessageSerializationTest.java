@@ -1,15 +1,25 @@
 package io.aitta.orchestrator;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import com.typesafe.config.ConfigFactory;
 import io.aitta.core.NodeId;
+import io.aitta.core.PartitionId;
+import io.aitta.core.replication.Term;
+import io.aitta.core.topology.Order;
+import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.TableOptions;
+import io.aitta.core.topology.TopologyCommand.PrimaryReport;
+import io.aitta.core.topology.cluster.Forming;
 import io.aitta.core.topology.cluster.KnownCluster;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.SerializationTestKit;
+import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
@@ -45,8 +55,27 @@ class MessageSerializationTest {
                 new Order.CreateTable("t", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT), asker));
         survives(new OrchestratorMessage.Change(new Order.DropTable("t"), asker));
         survives(new OrchestratorMessage.ReportPrimaries(
-                List.of(new OrchestratorMessage.Report("t", 1, 2, 3, new NodeId("n1")))));
+                List.of(new PrimaryReport(new PartitionId("t", 1, 2), new Primary(new Term(3), new NodeId("n1"))))));
         survives(new OrchestratorMessage.Stop());
+    }
+
+    /** Nodes of different releases must understand each other while a cluster is updated. */
+    @Test
+    void theNamesInMessagesStayTheSame() {
+        var asker = new OrchestratorMessage.Asking(
+                "r", true, 100, KIT.<OrchestratorReply>createTestProbe().getRef());
+        assertThat(text(new OrchestratorMessage.Change(new Order.DropTable("t"), asker)))
+                .contains("order", "Order$DropTable", "name", "asking");
+        var node = new NodeId("n1");
+        var announcement = new Forming.Announcement(node, "a:1", "c", "a:1", 2, "a:1", 5, 4);
+        var greeting = new Joiner.Greeting(announcement, true);
+        survives(greeting);
+        assertThat(text(greeting)).contains("word", "question", "sentAt").doesNotContain("announcement");
+    }
+
+    private static String text(Object message) {
+        var bytes = SerializationExtension.get(KIT.system()).serialize(message).get();
+        return new String(bytes, StandardCharsets.ISO_8859_1);
     }
 
     @Test

@@ -10,6 +10,7 @@ import io.aitta.core.replication.Term;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.EpochChange;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.TableOptions;
@@ -62,7 +63,7 @@ class OrchestratorClusterTest {
         await(() -> assertThat(n2.welcomes).last().isEqualTo(n1.welcomes.get(n1.welcomes.size() - 1)));
         var welcome = n1.welcomes.get(n1.welcomes.size() - 1);
         // The node may know a later epoch by now.
-        assertThat(n1.memory.known()).hasValueSatisfying(known -> {
+        assertThat(n1.clusterFile.known()).hasValueSatisfying(known -> {
             assertThat(known.clusterId()).isEqualTo(welcome.clusterId());
             assertThat(known.meta()).isEqualTo(welcome.meta());
         });
@@ -86,7 +87,7 @@ class OrchestratorClusterTest {
                 .isInstanceOfSatisfying(
                         PastAnswer.Found.class, past -> assertThat(((Topology) past.past()).table("users"))
                                 .isEmpty());
-        await(() -> assertThat(n2.memory.cachedTopology()).contains(n2.view.current()));
+        await(() -> assertThat(n2.clusterFile.cachedTopology()).contains(n2.view.current()));
     }
 
     @Test
@@ -165,7 +166,7 @@ class OrchestratorClusterTest {
             long begun = System.nanoTime();
             n3.client.order(new Order.SetNodeWeight(new NodeId("n1"), 10 + i), deadline());
             for (TestNode node : nodes) {
-                node.view.reached(next).toCompletableFuture().get(20, TimeUnit.SECONDS);
+                node.view.first(topology -> !next.isNewerThan(topology.epoch())).get(20, TimeUnit.SECONDS);
             }
             micros.add(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - begun));
         }
@@ -207,8 +208,8 @@ class OrchestratorClusterTest {
         join(first);
         await(() -> assertThat(first.view.current().epoch()).isEqualTo(new Epoch(1)));
         get(first.client.order(new Order.DropTable("default"), deadline()));
-        await(() ->
-                assertThat(first.memory.cachedTopology().map(Topology::epoch)).contains(new Epoch(2)));
+        await(() -> assertThat(first.clusterFile.cachedTopology().map(Topology::epoch))
+                .contains(new Epoch(2)));
         first.stop();
 
         meta.setDown(true);
@@ -271,7 +272,7 @@ class OrchestratorClusterTest {
         final List<KnownCluster> welcomes = new CopyOnWriteArrayList<>();
         final List<String> rejections = new CopyOnWriteArrayList<>();
         final ActorTestKit kit;
-        final ClusterFile memory;
+        final ClusterFile clusterFile;
         final TopologyView view;
         final NodeStates states;
         final OrchestratorClient client;
@@ -280,16 +281,22 @@ class OrchestratorClusterTest {
         TestNode(String name, int expectNodes, Path dataDir, FakeMeta meta) {
             Config config = config(name, expectNodes);
             kit = ActorTestKit.create("OrchestratorClusterTest", config);
-            memory = new ClusterFile(dataDir);
-            view = TopologyView.start(kit.system(), memory);
+            clusterFile = new ClusterFile(dataDir);
+            view = TopologyView.start(kit.system(), clusterFile);
             states = ClusterNodeStates.start(kit.system());
             var info = NodeInfo.told(new NodeId(name), "i-" + name, "127.0.0.1", 1, 2, 3, "z", 1);
             client = Orchestrator.start(
                     kit.system(),
                     OrchestratorSettings.from(config),
-                    new Orchestrator.Node(info, memory, view, states, meta, new FakeNodeAgents()),
-                    welcomes::add,
-                    (reason, message) -> rejections.add(reason + ": " + message));
+                    new Orchestrator.Node(
+                            info,
+                            clusterFile,
+                            view,
+                            states,
+                            meta,
+                            new FakeNodeAgents(),
+                            welcomes::add,
+                            (reason, message) -> rejections.add(reason + ": " + message)));
         }
 
         void stop() {

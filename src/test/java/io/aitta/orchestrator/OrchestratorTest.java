@@ -9,12 +9,14 @@ import io.aitta.core.replication.Membership;
 import io.aitta.core.replication.Term;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
+import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.core.topology.TopologyCommand.TableDefaults;
 import io.aitta.core.topology.cluster.KnownCluster;
 import io.aitta.core.topology.conductor.Conductor;
@@ -24,7 +26,6 @@ import io.aitta.orchestrator.FakeMeta.Fate;
 import io.aitta.orchestrator.NodeStates.NodeState;
 import io.aitta.orchestrator.OrchestratorMessage.Change;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
-import io.aitta.orchestrator.OrchestratorMessage.Report;
 import io.aitta.orchestrator.OrchestratorMessage.ReportPrimaries;
 import io.aitta.orchestrator.OrchestratorReply.Done;
 import io.aitta.orchestrator.OrchestratorReply.Refused;
@@ -62,7 +63,7 @@ class OrchestratorTest {
     private final TestProbe<RegistrarMessage> registrar = KIT.createTestProbe();
     private final TestProbe<OrchestratorReply> asker = KIT.createTestProbe();
     private final FakeNodeAgents agents = new FakeNodeAgents();
-    private ConductorLoop.Conducting conducting = (topology, nodes, reports, now, wall) -> IDLE;
+    private ConductorLoop.Decider conducting = (topology, nodes, reports, now, wall) -> IDLE;
     private int expectNodes = 1;
     private int maxQueued = 100;
 
@@ -275,26 +276,6 @@ class OrchestratorTest {
     }
 
     // ---- changes
-
-    @Test
-    void aCreatedTableIsAnsweredWhenAllItsPartitionsHaveAPrimary() {
-        var orchestrator = founded();
-        orchestrator.tell(create("t", 3, OptionalInt.of(1), LONG));
-        Topology topology = awaitEpoch(2);
-        for (int partition = 0; partition < 2; partition++) {
-            report(orchestrator, topology.table("t").orElseThrow().partition(partition), 1, "n1");
-        }
-        asker.expectNoMessage(Duration.ofMillis(300));
-        report(orchestrator, topology.table("t").orElseThrow().partition(2), 1, "n1");
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
-    }
-
-    @Test
-    void aCreatedTableIsAnsweredAtTheLatestWhenTheTimeIsUp() {
-        var orchestrator = founded();
-        orchestrator.tell(create("t", 3, OptionalInt.of(1), 300));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 3));
-    }
 
     @Test
     void refusalsRaiseNoEpoch() {
@@ -606,9 +587,9 @@ class OrchestratorTest {
             List<TopologyCommand> writes = topology.epoch().value() > 1
                     ? List.of()
                     : List.of(
-                            new TopologyCommand.SetNodeWeight(new NodeId("n1"), 5),
-                            new TopologyCommand.SetNodeWeight(new NodeId("n9"), 5),
-                            new TopologyCommand.SetNodeZone(new NodeId("n1"), "cellar"));
+                            new TopologyCommand.Ordered(new Order.SetNodeWeight(new NodeId("n1"), 5), Set.of()),
+                            new TopologyCommand.Ordered(new Order.SetNodeWeight(new NodeId("n9"), 5), Set.of()),
+                            new TopologyCommand.Ordered(new Order.SetNodeZone(new NodeId("n1"), "cellar"), Set.of()));
             return new Conductor.Actions(
                     writes, reports.isEmpty() ? List.of(told) : List.of(), Set.of(PartitionId.META), 4, Long.MAX_VALUE);
         };
@@ -664,7 +645,7 @@ class OrchestratorTest {
     void ordersGoOnWhileAChangeWaitsForMeta() {
         var told = new StepOrder.Transfer(PartitionId.META, new NodeId("n1"), new Term(3), new NodeId("n2"));
         conducting = (topology, nodes, reports, now, wall) -> new Conductor.Actions(
-                List.of(new TopologyCommand.PauseBalancing(true)),
+                List.of(new TopologyCommand.Ordered(new Order.PauseBalancing(true), Set.of())),
                 topology.moves().balancingPaused() || reports.isEmpty() ? List.of() : List.of(told),
                 Set.of(PartitionId.META),
                 0,
@@ -692,7 +673,11 @@ class OrchestratorTest {
                 throw new IllegalStateException("planted");
             }
             return new Conductor.Actions(
-                    List.of(new TopologyCommand.PauseBalancing(true)), List.of(), Set.of(), 0, Long.MAX_VALUE);
+                    List.of(new TopologyCommand.Ordered(new Order.PauseBalancing(true), Set.of())),
+                    List.of(),
+                    Set.of(),
+                    0,
+                    Long.MAX_VALUE);
         };
         founded();
         assertThat(awaitEpoch(2).moves().balancingPaused()).isTrue();
@@ -768,8 +753,10 @@ class OrchestratorTest {
                 Duration.ofSeconds(3),
                 Duration.ofMillis(50),
                 new Conductor.Settings(8, 2, 4, 1, 1, 1, 1, true));
-        var means = new Orchestrator.Means(meta, states, agents, () -> conducting);
-        return KIT.spawn(Orchestrator.create(settings, means, context -> changed -> last = changed.now()));
+        // The other parts are for the registrar.
+        var node = new Orchestrator.Node(null, null, null, states, meta, agents, null, null);
+        return KIT.spawn(
+                Orchestrator.create(settings, node, () -> conducting, context -> changed -> last = changed.now()));
     }
 
     private ActorRef<OrchestratorMessage> founded() {
@@ -881,8 +868,13 @@ class OrchestratorTest {
         var table = awaitTable(name);
         var primary = new Primary(new Term(1), new NodeId("n1"));
         orchestrator.tell(new ReportPrimaries(IntStream.range(0, partitions)
-                .mapToObj(partition -> Report.of(table.partition(partition), primary))
+                .mapToObj(partition -> new PrimaryReport(table.partition(partition), primary))
                 .toList()));
+        registrar.awaitAssert(Duration.ofSeconds(5), () -> {
+            assertThat(current().partitionsOf(name))
+                    .allMatch(partition -> partition.primary().isPresent());
+            return null;
+        });
         return asker.expectMessageClass(Done.class, Duration.ofSeconds(5));
     }
 
@@ -908,8 +900,8 @@ class OrchestratorTest {
 
     private static void report(
             ActorRef<OrchestratorMessage> orchestrator, PartitionId partition, long term, String node) {
-        orchestrator.tell(new ReportPrimaries(List.of(
-                new Report(partition.table(), partition.tableEpoch(), partition.partition(), term, new NodeId(node)))));
+        orchestrator.tell(new ReportPrimaries(
+                List.of(new PrimaryReport(partition, new Primary(new Term(term), new NodeId(node))))));
     }
 
     static NodeInfo node(String name) {

@@ -10,7 +10,7 @@ import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.Topology;
-import io.aitta.orchestrator.OrchestratorMessage.Report;
+import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.OrchestratorMessage.ReportPrimaries;
 import java.time.Duration;
 import java.util.List;
@@ -30,7 +30,7 @@ class PrimaryReporterTest {
 
     private final TopologyView view = new TopologyView(Topology.EMPTY, "");
     private final TestProbe<OrchestratorMessage> orchestrator = KIT.createTestProbe();
-    private final OrchestratorMessage.Report first = Report.of(TABLE.partition(0), primary(3, "n1"));
+    private final PrimaryReport first = new PrimaryReport(TABLE.partition(0), primary(3, "n1"));
 
     @AfterAll
     static void stop() {
@@ -45,7 +45,7 @@ class PrimaryReporterTest {
         assertThat(next()).containsExactly(first);
         assertThat(next()).containsExactly(first);
         view.offer(topology(2, 3));
-        var second = Report.of(TABLE.partition(1), primary(1, "n1"));
+        var second = new PrimaryReport(TABLE.partition(1), primary(1, "n1"));
         reporter.tell(new PrimaryReporter.Elected(TABLE.partition(1), primary(1, "n1")));
         // The first election may have been reported again before the topology showed it.
         orchestrator.fishForMessage(
@@ -70,7 +70,7 @@ class PrimaryReporterTest {
         reporter.tell(new PrimaryReporter.Elected(TABLE.partition(0), primary(2, "n1")));
         reporter.tell(new PrimaryReporter.Elected(TABLE.partition(1), primary(1, "n1")));
         allAreSent.countDown();
-        assertThat(next()).containsExactlyInAnyOrder(first, Report.of(TABLE.partition(1), primary(1, "n1")));
+        assertThat(next()).containsExactlyInAnyOrder(first, new PrimaryReport(TABLE.partition(1), primary(1, "n1")));
     }
 
     @Test
@@ -87,10 +87,10 @@ class PrimaryReporterTest {
     void theMetaPartitionIsReportedBeforeAnyTopologyIsKnown() {
         var reporter = KIT.spawn(PrimaryReporter.create(view, orchestrator.getRef()));
         reporter.tell(new PrimaryReporter.Elected(PartitionId.META, primary(1, "n1")));
-        assertThat(next()).containsExactly(Report.of(PartitionId.META, primary(1, "n1")));
+        assertThat(next()).containsExactly(new PrimaryReport(PartitionId.META, primary(1, "n1")));
     }
 
-    private List<Report> next() {
+    private List<PrimaryReport> next() {
         return orchestrator.expectMessageClass(ReportPrimaries.class).reports();
     }
 

@@ -7,6 +7,7 @@ import io.aitta.core.topology.EndedMove;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Move;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Preference;
 import io.aitta.core.topology.Primary;
@@ -42,57 +43,78 @@ final class RandomCommands {
     }
 
     private TopologyCommand command() {
-        return switch (random.nextInt(26)) {
-            case 0, 1 -> new TopologyCommand.RegisterNode(newcomer());
-            case 2 ->
-                new TopologyCommand.CreateTable(
-                        "t" + random.nextInt(3),
-                        OptionalInt.of(random.nextInt(4)),
-                        random.nextBoolean() ? OptionalInt.of(random.nextInt(9)) : OptionalInt.empty(),
-                        TableOptions.DEFAULT,
-                        new TopologyCommand.TableDefaults(2, 3),
-                        up());
-            case 3 ->
-                new TopologyCommand.AlterTable(
-                        table(), OptionalLong.of(random.nextInt(5)), Optional.empty(), OptionalInt.empty());
-            case 4 -> new TopologyCommand.DropTable("t" + random.nextInt(3));
-            case 5 -> new TopologyCommand.ReportPrimaries(some(this::report));
-            case 6 -> new TopologyCommand.SetNodeWeight(node(), random.nextInt(5) - 1);
-            case 7 ->
-                new TopologyCommand.SetNodeZone(node(), List.of("a", "b", "?").get(random.nextInt(3)));
-            case 8 -> new TopologyCommand.DrainNode(node(), perhaps(this::node), up());
-            case 9 -> new TopologyCommand.UndrainNode(node());
-            case 10, 11 -> new TopologyCommand.RemoveNode(node(), random.nextBoolean(), up());
-            case 12 -> new TopologyCommand.SetReplicas(table(), random.nextInt(9), up());
-            case 13 -> new TopologyCommand.SetLearners(table(), random.nextBoolean() ? "a" : "b", random.nextInt(3));
-            case 14, 15 -> new TopologyCommand.OrderMove(expected(), planned(), up(), random.nextInt(1_000));
-            case 16, 17 -> new TopologyCommand.BeginMoves(expected(), some(this::planned), random.nextInt(1_000));
-            case 18 -> new TopologyCommand.CancelMove(move());
-            case 19 -> new TopologyCommand.ReportPromoted(some(this::preference));
-            case 20, 21 -> new TopologyCommand.EndMoves(some(this::end), random.nextInt(1_000));
-            case 22 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
-            case 23 ->
-                random.nextBoolean()
-                        ? new TopologyCommand.Rebalance(perhaps(this::table))
-                        : new TopologyCommand.ReportBalanced(some(this::table));
-            case 24 ->
-                random.nextBoolean()
-                        ? new TopologyCommand.PauseBalancing(random.nextBoolean())
-                        : new TopologyCommand.ReportRecovered(some(this::partition));
-            default -> recover();
+        return switch (random.nextInt(12)) {
+            case 0 -> new TopologyCommand.RegisterNode(newcomer());
+            case 1 -> new TopologyCommand.ReportPrimaries(some(this::report));
+            case 2 -> new TopologyCommand.BeginMoves(expected(), some(this::planned), random.nextInt(1_000));
+            case 3 -> new TopologyCommand.ReportPromoted(some(this::preference));
+            case 4 ->
+                random.nextInt(4) == 0
+                        ? new TopologyCommand.GiveUpMove(move())
+                        : new TopologyCommand.EndMoves(some(this::end), random.nextInt(1_000));
+            case 5 ->
+                switch (random.nextInt(3)) {
+                    case 0 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
+                    case 1 -> new TopologyCommand.ReportBalanced(expected(), some(this::table));
+                    default -> new TopologyCommand.ReportRecovered(some(this::partition));
+                };
+            case 6 -> recover();
+            default ->
+                new TopologyCommand.Ordered(
+                        order(), up(), new TopologyCommand.TableDefaults(2, 3), random.nextInt(1_000));
         };
     }
 
+    private Order order() {
+        return switch (random.nextInt(17)) {
+            case 0 ->
+                new Order.CreateTable(
+                        "t" + random.nextInt(3),
+                        OptionalInt.of(random.nextInt(4)),
+                        random.nextBoolean() ? OptionalInt.of(random.nextInt(9)) : OptionalInt.empty(),
+                        TableOptions.DEFAULT);
+            case 1 ->
+                new Order.AlterTable(
+                        table(), OptionalLong.of(random.nextInt(5)), Optional.empty(), OptionalInt.empty());
+            case 2 -> new Order.DropTable("t" + random.nextInt(3));
+            case 3 -> new Order.SetNodeWeight(node(), random.nextInt(5) - 1);
+            case 4 -> new Order.SetNodeZone(node(), List.of("a", "b", "?").get(random.nextInt(3)));
+            case 5 -> new Order.DrainNode(node(), perhaps(this::node));
+            case 6 -> new Order.UndrainNode(node());
+            case 7, 8 -> new Order.RemoveNode(node(), random.nextBoolean());
+            case 9 -> new Order.SetReplicas(table(), random.nextInt(9));
+            case 10 -> new Order.SetLearners(table(), random.nextBoolean() ? "a" : "b", random.nextInt(3));
+            case 11, 12, 13 -> {
+                var expected = random.nextInt(8) == 0 ? OptionalLong.of(random.nextInt(9)) : OptionalLong.empty();
+                yield new Order.MoveReplica(
+                        table(),
+                        random.nextInt(3),
+                        perhaps(this::node),
+                        perhaps(this::node),
+                        random.nextInt(3) == 0,
+                        expected);
+            }
+            case 14 -> new Order.CancelMove(move());
+            case 15 -> new Order.PreferPrimary(table(), random.nextInt(3), node());
+            default ->
+                random.nextBoolean()
+                        ? new Order.Rebalance(perhaps(this::table), OptionalLong.empty())
+                        : new Order.PauseBalancing(random.nextBoolean());
+        };
+    }
+
+    /** A recovery of a partition that has lost most of its nodes, most of the time. */
     private TopologyCommand recover() {
-        PartitionId partition = partition();
-        List<NodeId> survivors = topology.partition(partition)
+        String table = table();
+        int number = random.nextInt(3);
+        List<NodeId> survivors = topology.partition(table, number)
                 .map(held -> held.replicas().stream()
                         .map(ReplicaInfo::node)
                         .filter(node -> random.nextInt(3) == 0)
                         .toList())
                 .orElse(List.of());
         Set<NodeId> up = random.nextInt(4) == 0 ? up() : Set.copyOf(survivors);
-        return new TopologyCommand.RecoverPartition(partition, survivors, up, random.nextInt(1_000));
+        return new TopologyCommand.Ordered(new Order.RecoverPartition(table, number, survivors), up);
     }
 
     private NodeInfo newcomer() {
@@ -172,11 +194,7 @@ final class RandomCommands {
     }
 
     private Epoch expected() {
-        return switch (random.nextInt(8)) {
-            case 0 -> new Epoch(1);
-            case 1 -> topology.epoch();
-            default -> Epoch.ZERO;
-        };
+        return random.nextInt(8) == 0 ? new Epoch(1) : topology.epoch();
     }
 
     private <T> Optional<T> perhaps(Supplier<T> one) {

@@ -100,6 +100,8 @@ class RegistrarTest {
                 List.of(OrchestratorTest.node("n2")),
                 Map.of(metaTable(), List.of(PartitionInfo.founded(PartitionId.META, List.of(new NodeId("n2")))))));
         hello();
+        // Without this, the directory could be deleted while the registrar writes to it.
+        awaitTold(2);
         registrar.tell(new RegistrarMessage.Rejected("NODE_REMOVED", "gone"));
         orchestrator.awaitAssert(() -> {
             assertThat(rejections).containsExactly("NODE_REMOVED: gone");
@@ -147,14 +149,11 @@ class RegistrarTest {
                 view,
                 new FakeStates(),
                 new FakeMeta(),
-                new FakeNodeAgents());
-        return KIT.spawn(Registrar.create(
-                node,
-                FakeStates.addressOf("n1"),
-                orchestrator.getRef(),
-                Duration.ofMinutes(1),
+                new FakeNodeAgents(),
                 told::add,
-                (reason, message) -> rejections.add(reason + ": " + message)));
+                (reason, message) -> rejections.add(reason + ": " + message));
+        return KIT.spawn(
+                Registrar.create(node, FakeStates.addressOf("n1"), orchestrator.getRef(), Duration.ofMinutes(1)));
     }
 
     private Hello hello() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.Sizes;
 import io.aitta.core.replication.Term;
 import io.aitta.core.topology.EndedMove;
 import io.aitta.core.topology.EndedMove.Outcome;
@@ -23,10 +24,12 @@ import io.aitta.core.topology.ReplicaInfo.Role;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
+import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.core.topology.TopologyEvent;
 import io.aitta.core.topology.planner.Placement;
+import io.aitta.core.topology.rules.Decision;
 import io.aitta.core.topology.rules.TopologyState;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,7 +37,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -123,6 +128,22 @@ class TopologyCodecTest {
                 assertThat(MoveCodec.decode(MoveCodec.encode(moves))).isEqualTo(moves);
             }
         }
+    }
+
+    @Test
+    void whatAnAdministratorHasChosenForAPartitionSurvives() {
+        Topology plain = topology();
+        var table = plain.table("t").orElseThrow();
+        var partitions = List.of(
+                plain.partitionsOf("t").get(0), plain.partitionsOf("t").get(1).withKeepsLearners(true));
+        var move = moveToN2().withReplicasBefore(OptionalInt.of(0));
+        var moves = new Moves(4, List.of(move), List.of(), false);
+        var topology = new Topology(new Epoch(9), "c1", plain.nodes(), Map.of(table, partitions), moves, List.of());
+        byte[] bytes = TopologyCodec.encode(topology);
+        assertThat(HexFormat.of().formatHex(bytes)).contains("2a0d0a0200031202000118ac024801");
+        assertThat(HexFormat.of().formatHex(MoveCodec.encode(move).toByteArray()))
+                .endsWith("3801" + "4080d095ffbc31" + "4800");
+        assertThat(TopologyCodec.decode(bytes)).isEqualTo(topology);
     }
 
     @Test
@@ -264,6 +285,32 @@ class TopologyCodecTest {
         }
         assertThat(TopologyCodec.encode(new Topology(new Epoch(9), "c", nodes, tables)))
                 .hasSizeLessThan(700_000);
+    }
+
+    /** This is after most nodes were lost for good. */
+    @Test
+    void theEndOfManyRecoveriesFitsIntoOneRecord() {
+        var tables = new HashMap<TableInfo, List<PartitionInfo>>();
+        for (int number = 0; number < TopologyState.MAX_PARTITIONS_OF_CLUSTER / 4096; number++) {
+            var table = new TableInfo("t".repeat(63) + number, new Epoch(9), 4096, 1, false);
+            tables.put(
+                    table,
+                    IntStream.range(0, 4096)
+                            .mapToObj(partition -> PartitionInfo.founded(table.partition(partition), List.of(N1))
+                                    .withRecovering(true))
+                            .toList());
+        }
+        var topology = new Topology(new Epoch(9), "c", List.of(node("n1", 1)), tables);
+        int epochs = 0;
+        while (topology.partitions().stream().anyMatch(PartitionInfo::recovering)) {
+            var all = topology.partitions().stream().map(PartitionInfo::id).toList();
+            var decision = (Decision.Accepted) TopologyState.decide(topology, new TopologyCommand.ReportRecovered(all));
+            assertThat(EpochCodec.encode(new EpochChange(new Epoch(10), 0, "id", decision.events())))
+                    .hasSizeLessThan(Sizes.BATCH - 1_000);
+            topology = TopologyState.evolve(topology, decision.events());
+            epochs++;
+        }
+        assertThat(epochs).isBetween(1, 8);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.core.NodeId;
 import io.aitta.core.topology.EpochChange;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
@@ -47,8 +48,11 @@ class TopologyHistoryPropertyTest {
             }
         }
         accepted.add(TopologyCommand.FoundCluster.class);
+        accepted.add(TopologyCommand.Ordered.class);
         happened.add(TopologyEvent.ClusterFounded.class);
-        assertThat(accepted).containsExactlyInAnyOrder(TopologyCommand.class.getPermittedSubclasses());
+        assertThat(accepted)
+                .contains(TopologyCommand.class.getPermittedSubclasses())
+                .contains(Order.class.getPermittedSubclasses());
         assertThat(happened).containsExactlyInAnyOrder(TopologyEvent.class.getPermittedSubclasses());
     }
 
@@ -65,7 +69,10 @@ class TopologyHistoryPropertyTest {
         if (events.isEmpty()) {
             return before;
         }
-        accepted.add(command.getClass());
+        accepted.add(
+                command instanceof TopologyCommand.Ordered ordered
+                        ? ordered.order().getClass()
+                        : command.getClass());
         events.forEach(event -> happened.add(event.getClass()));
         Topology after = TopologyState.evolve(before, events);
         assertThat(after.epoch()).isEqualTo(before.epoch().next());
@@ -110,9 +117,8 @@ class TopologyHistoryPropertyTest {
             nodes.add(NodeInfo.told(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1));
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
-        var first = new TopologyCommand.CreateTable(
-                "t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT, DEFAULTS, Set.copyOf(ids));
-        var found = new TopologyCommand.FoundCluster("c", nodes, ids.subList(0, 3), 3, first);
+        var first = new Order.CreateTable("t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
+        var found = new TopologyCommand.FoundCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULTS);
         var events = ((Decision.Accepted) TopologyState.decide(Topology.EMPTY, found)).events();
         return TopologyState.evolve(Topology.EMPTY, events);
     }

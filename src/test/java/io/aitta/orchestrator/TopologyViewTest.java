@@ -52,13 +52,13 @@ class TopologyViewTest {
     }
 
     @Test
-    void anEpochCanBeWaitedFor() {
-        var third = view.reached(new Epoch(3)).toCompletableFuture();
+    void aTopologyCanBeWaitedFor() {
+        var third = view.first(topology -> topology.epoch().value() >= 3);
         view.offer(at(2, "c"));
         assertThat(third).isNotDone();
         view.offer(at(4, "c"));
         assertThat(third).isCompletedWithValue(at(4, "c"));
-        assertThat(view.reached(new Epoch(4)).toCompletableFuture()).isCompleted();
+        assertThat(view.first(topology -> topology.epoch().value() >= 4)).isCompleted();
     }
 
     private static Topology at(long epoch, String cluster) {

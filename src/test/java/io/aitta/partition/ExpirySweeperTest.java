@@ -12,7 +12,6 @@ import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Membership;
 import io.aitta.core.replication.Status;
 import io.aitta.core.replication.Term;
-import io.aitta.partition.peer.NodeClock;
 import io.aitta.store.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -168,7 +167,7 @@ class ExpirySweeperTest {
 
     private LocalReplica replica(int partition, Status.Role role) {
         var id = new PartitionId("t", 1, partition);
-        var replica = new LocalReplica(new NodeId("n1"), id, front.getRef(), store.replica(id), new NodeClock());
+        var replica = new LocalReplica(new NodeId("n1"), id, front.getRef(), store.replica(id), new LocalReplicas());
         boolean isPrimary = role == Status.Role.PRIMARY;
         replica.publish(new Status(
                 role,

@@ -136,11 +136,6 @@ public final class FakeReplicaStore implements ReplicaStore {
     }
 
     @Override
-    public Snapshot snapshot() {
-        throw new UnsupportedOperationException();
-    }
-
-    @Override
     public Staging stage() {
         throw new UnsupportedOperationException();
     }

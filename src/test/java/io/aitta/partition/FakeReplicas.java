@@ -3,7 +3,6 @@ package io.aitta.partition;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Status;
-import io.aitta.partition.peer.NodeClock;
 import io.aitta.store.ReplicaStore;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestInbox;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -19,7 +18,7 @@ public final class FakeReplicas {
             PartitionId partition,
             ActorRef<Replica.Command> front,
             ReplicaStore store) {
-        var replica = new LocalReplica(self, partition, front, store, new NodeClock());
+        var replica = new LocalReplica(self, partition, front, store, node);
         replica.log = TestInbox.<ReplicaLog.Command>create().getRef();
         node.add(replica);
         return replica;
@@ -30,7 +29,7 @@ public final class FakeReplicas {
     }
 
     public static void moved(LocalReplica replica) {
-        replica.moved();
+        replica.notifyProgress();
     }
 
     public static void remove(LocalReplicas node, LocalReplica replica) {

@@ -8,6 +8,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.ReplicaMark;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.store.ReplicaStore;
+import io.aitta.store.StoreException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
@@ -17,9 +18,15 @@ import java.util.stream.Stream;
 /** A store whose applied index is set by the test. Every key has itself as its value, and the applied index as its version. */
 public final class FakeStore implements ReplicaStore {
     private volatile long applied;
+    private volatile boolean damaged;
 
     public void reach(long index) {
         applied = index;
+    }
+
+    /** From now on, no value can be read. */
+    public void damage() {
+        damaged = true;
     }
 
     public static byte[] key(String key) {
@@ -50,6 +57,9 @@ public final class FakeStore implements ReplicaStore {
 
     @Override
     public List<GetOutcome> get(List<GetOperation> gets, long nowMillis) {
+        if (damaged) {
+            throw new StoreException("a block is damaged, as the test wants it");
+        }
         return gets.stream()
                 .map(get -> got(get.getKey().toStringUtf8(), applied))
                 .toList();
@@ -97,11 +107,6 @@ public final class FakeStore implements ReplicaStore {
 
     @Override
     public void trimChanges(long keepBytes) {}
-
-    @Override
-    public Snapshot snapshot() {
-        throw new UnsupportedOperationException("snapshot");
-    }
 
     @Override
     public Staging stage() {

@@ -143,9 +143,9 @@ class FullCopyTest {
         var mark = n1.replicas.get(partition).store().mark();
         n1.replicas
                 .get(partition)
-                .log()
+                .log
                 .tell(new ReplicaLog.Decide(
-                        new Input.StoreForced(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm()))));
+                        new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm()))));
     }
 
     private void addLearner(PartitionId partition) {
@@ -155,7 +155,7 @@ class FullCopyTest {
     }
 
     private void change(PartitionId partition, Change change, boolean isMemberThen) {
-        n1.replicas.get(partition).log().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
+        n1.replicas.get(partition).log.tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
         n1.await(
                 "the change",
                 () -> n1.status(partition).orElseThrow().membership().contains(Statuses.N2) == isMemberThen);
@@ -164,6 +164,6 @@ class FullCopyTest {
     private boolean isCopied(PartitionId partition) {
         var replica = n2.replicas.get(partition);
         return replica != null
-                && replica.reached() >= n1.replicas.get(partition).reached();
+                && replica.appliedIndex() >= n1.replicas.get(partition).appliedIndex();
     }
 }

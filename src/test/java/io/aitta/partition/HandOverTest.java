@@ -4,11 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.core.PartitionId;
+import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.Operations;
+import io.aitta.core.replication.Input;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -70,8 +74,10 @@ class HandOverTest {
         writeAtOnce(old, "first");
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
         // The log is busy, so both messages wait in this order. The role moves when the second write is acknowledged.
-        writeAtOnce(old, "second");
-        replica.front().tell(Replica.Signal.HAND_OVER);
+        // A client's write would wait until the first one is committed.
+        var second = Batches.encode(replica.nowMillis(), List.of(set("second")));
+        replica.log.tell(new ReplicaLog.Propose(second, List.of()));
+        replica.decide(new Input.TransferPrimary(Optional.empty()));
         goOn.release();
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
         var readMeanwhile = replica.read(FakeStore.gets("k"), ReadLevel.STRONG);
@@ -84,9 +90,12 @@ class HandOverTest {
     }
 
     private static void writeAtOnce(LiveNode node, String key) {
-        var operation = Operations.set(ByteString.copyFromUtf8(key), ByteString.EMPTY, null);
         node.router.write(
-                PARTITION, operation, Acknowledgement.QUORUM, System.nanoTime() + TimeUnit.SECONDS.toNanos(20));
+                PARTITION, set(key), Acknowledgement.QUORUM, System.nanoTime() + TimeUnit.SECONDS.toNanos(20));
+    }
+
+    private static byte[] set(String key) {
+        return Operations.set(ByteString.copyFromUtf8(key), ByteString.EMPTY, null);
     }
 
     private static byte[] text(String text) {

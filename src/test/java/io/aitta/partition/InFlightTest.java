@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Term;
 import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.partition.PartitionAccess.Reason;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -31,8 +32,8 @@ class InFlightTest {
 
     @Test
     void eachNodeThatAskedGetsOneMessageForAnEntry() {
-        accept(5, T1, run(here, 1, 0, 2, false), run(there, 1, 0, 1, false), run(here, 2, 3, 1, false));
-        assertThat(inFlight.applied(at(5), T1, outcomes("a", "b", "c", "d"))).isEmpty();
+        accept(5, T1, write(here, 1, 0, 2, false), write(there, 1, 0, 1, false), write(here, 2, 3, 1, false));
+        inFlight.applied(at(5), T1, outcomes("a", "b", "c", "d"));
 
         expectWritten(here, 5, "1/0=a 1/1=b 2/3=d");
         expectWritten(there, 5, "1/0=c");
@@ -40,7 +41,7 @@ class InFlightTest {
 
     @Test
     void fastWritesAreToldTheirPlaceAtOnceAndLeftOutLater() {
-        accept(5, T1, run(here, 1, 0, 2, true), run(here, 2, 0, 1, false));
+        accept(5, T1, write(here, 1, 0, 2, true), write(here, 2, 0, 1, false));
         assertThat(here.expectMessageClass(Replica.Ordered.class))
                 .isEqualTo(new Replica.Ordered(5, List.of(new Replica.Range(1, 0, 2))));
         inFlight.applied(at(5), T1, outcomes("a", "b", "c"));
@@ -50,7 +51,7 @@ class InFlightTest {
 
     @Test
     void outcomesTooLargeForOneMessageAreDividedInOrder() {
-        accept(5, T1, run(here, 1, 0, 2, false), run(here, 2, 0, 1, false));
+        accept(5, T1, write(here, 1, 0, 2, false), write(here, 2, 0, 1, false));
         var large = "x".repeat(600);
         inFlight.applied(at(5), T1, outcomes("a", large, large));
         expectWritten(here, 5, "1/0=a 1/1=" + large);
@@ -58,20 +59,25 @@ class InFlightTest {
     }
 
     @Test
-    void whatAnotherPrimaryDisplacedIsGivenBackWithAllThatStoodAfterIt() {
-        accept(5, T1, run(here, 1, 0, 1, false));
-        accept(6, T1, run(here, 1, 1, 1, false), run(here, 9, 0, 1, true));
-        assertThat(inFlight.applied(at(5), T2, List.of()))
-                .extracting(run -> run.write().range())
-                .containsExactly(new Replica.Range(1, 0, 1), new Replica.Range(1, 1, 1));
-        assertThat(inFlight.applied(at(6), T2, List.of())).isEmpty();
+    void whatAnotherPrimaryDisplacedIsRefusedWithAllThatStoodAfterIt() {
+        accept(5, T1, write(here, 1, 0, 1, false));
+        accept(6, T1, write(here, 1, 1, 1, false), write(here, 9, 0, 1, true));
+        here.expectMessageClass(Replica.Ordered.class);
+        inFlight.applied(at(5), T2, List.of());
+        for (int operation = 0; operation < 2; operation++) {
+            var refused = here.expectMessageClass(Replica.Refused.class);
+            assertThat(refused.reason()).isEqualTo(Reason.NO_PRIMARY);
+            assertThat(refused.ranges()).containsExactly(new Replica.Range(1, operation, 1));
+        }
+        inFlight.applied(at(6), T2, List.of());
+        here.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void whatWasCutOffByAnEntryOfOurOwnIsUnknown() {
-        accept(5, T1, run(here, 1, 0, 1, false));
-        accept(6, T1, run(here, 1, 1, 1, false));
-        accept(5, T2, run(here, 2, 0, 1, false));
+        accept(5, T1, write(here, 1, 0, 1, false));
+        accept(6, T1, write(here, 1, 1, 1, false));
+        accept(5, T2, write(here, 2, 0, 1, false));
         assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
                 .containsExactly(new Replica.Range(1, 0, 1));
         assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
@@ -82,10 +88,10 @@ class InFlightTest {
 
     @Test
     void whenTheLogFailsAllThatWaitsIsUnknownButWhatWasToldItsPlace() {
-        accept(5, T1, run(here, 1, 0, 1, true));
+        accept(5, T1, write(here, 1, 0, 1, true));
         here.expectMessageClass(Replica.Ordered.class);
-        accept(6, T1, run(here, 2, 0, 1, false));
-        inFlight.propose(List.of(run(here, 3, 0, 1, true)));
+        accept(6, T1, write(here, 2, 0, 1, false));
+        inFlight.propose(List.of(write(here, 3, 0, 1, true)));
         inFlight.answerAllUnknown("failed");
         assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
                 .containsExactly(new Replica.Range(3, 0, 1));
@@ -94,8 +100,8 @@ class InFlightTest {
         here.expectNoMessage(Duration.ZERO);
     }
 
-    private void accept(long index, Term term, WriteRun... runs) {
-        inFlight.propose(List.of(runs));
+    private void accept(long index, Term term, Replica.Write... writes) {
+        inFlight.propose(List.of(writes));
         inFlight.accepted(at(index), term);
     }
 
@@ -103,10 +109,10 @@ class InFlightTest {
         return new LogIndex(index);
     }
 
-    private static WriteRun run(TestProbe<Replica.Answer> asker, long group, int first, int count, boolean fast) {
+    private static Replica.Write write(
+            TestProbe<Replica.Answer> asker, long group, int first, int count, boolean fast) {
         var operations = IntStream.range(0, count).mapToObj(i -> new byte[1]).toList();
-        var write = new Replica.Write(group, first, fast, 0, asker.getRef(), 0, operations);
-        return new WriteRun(write, 0, System.nanoTime());
+        return new Replica.Write(group, first, fast, System.nanoTime(), 0, asker.getRef(), 0, operations);
     }
 
     private static List<byte[]> outcomes(String... outcomes) {
@@ -117,10 +123,10 @@ class InFlightTest {
         var written = probe.expectMessageClass(Replica.Written.class);
         assertThat(written.index()).isEqualTo(index);
         var told = new StringBuilder();
-        for (var run : written.outcomes()) {
-            for (int i = 0; i < run.outcomes().size(); i++) {
-                told.append(run.group()).append('/').append(run.first() + i).append('=');
-                told.append(new String(run.outcomes().get(i), java.nio.charset.StandardCharsets.UTF_8));
+        for (var write : written.outcomes()) {
+            for (int i = 0; i < write.outcomes().size(); i++) {
+                told.append(write.group()).append('/').append(write.first() + i).append('=');
+                told.append(new String(write.outcomes().get(i), java.nio.charset.StandardCharsets.UTF_8));
                 told.append(' ');
             }
         }

@@ -20,6 +20,7 @@ import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.partition.peer.PeerConnections;
 import io.aitta.partition.route.PartitionRouter;
@@ -84,7 +85,9 @@ public final class LiveNode implements AutoCloseable {
         store = RocksStore.open(dir.resolve("store"), 8 << 20, 4 << 20);
         kit = ActorTestKit.create("live", journal.overrides().withFallback(config));
         entities = new ReplicaEntities(kit.system(), directory);
-        router = new PartitionRouter(id, replicas, directory, placements, entities);
+        var calls = new NodeCalls(id, directory, kit.system());
+        replicas.onLost(calls::lost);
+        router = new PartitionRouter(id, replicas, directory, placements, entities, null, calls);
         router.answeredBy(kit.spawn(router.behavior()));
         wiring = new ReplicaWiring(
                 id,
@@ -104,10 +107,10 @@ public final class LiveNode implements AutoCloseable {
                 new ReplicaWiring.ReplicaLimits(1_000, 16 << 20, 1_000, 256, 512 << 10, 1 << 20),
                 copies,
                 store,
-                journal.reader(kit.system()),
-                journal.purge(),
+                journal.binlogs(),
                 replicas,
                 directory,
+                calls,
                 placements,
                 entities,
                 kit.spawn(PeerMail.create(id, replicas, directory, peers), PeerMail.NAME),
@@ -117,7 +120,7 @@ public final class LiveNode implements AutoCloseable {
         kit.spawn(NodeWatch.create(replicas, directory), NodeWatch.NAME);
         var onReplicas = Props.empty().withDispatcherFromConfig(ReplicaWiring.DISPATCHER);
         kit.spawn(SnapshotServer.create(replicas, copies), SnapshotServer.NAME, onReplicas);
-        var agent = kit.spawn(
+        kit.spawn(
                 NodeAgent.create(new NodeAgent.Parts(
                         id,
                         replicas,
@@ -130,7 +133,7 @@ public final class LiveNode implements AutoCloseable {
                         () -> new NodeFigures.Holdings(Map.of("t", 7L), 1_000, 400, 5))),
                 NodeAgent.NAME,
                 onReplicas);
-        agents = new ClusterNodeAgents(id, directory, agent, kit.system());
+        agents = new ClusterNodeAgents(id, calls);
         host = kit.spawn(ReplicaHost.create(wiring, entities), "replica-host", onReplicas);
         var cluster = Cluster.get(kit.system());
         address = cluster.selfMember().address();

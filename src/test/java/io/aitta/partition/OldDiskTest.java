@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.BinlogEvent;
+import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Status;
 import io.aitta.journal.BinlogCodec;
 import io.aitta.partition.PartitionAccess.ReadLevel;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -35,7 +37,7 @@ class OldDiskTest {
         n2 = secondNode();
         n1.await("n1 is primary", () -> {
             if (n2.isPrimary(PARTITION)) {
-                n2.replicas.get(PARTITION).front().tell(Replica.Signal.HAND_OVER);
+                n2.replicas.get(PARTITION).decide(new Input.TransferPrimary(Optional.empty()));
             }
             return n1.isPrimary(PARTITION);
         });
@@ -78,7 +80,7 @@ class OldDiskTest {
         n1.await("a primary", () -> n1.isPrimary(PARTITION));
         n1.write(PARTITION, "other", new byte[] {3});
         long written = n1.status(PARTITION).orElseThrow().lastIndex().value();
-        n2.await("all is here", () -> n2.replicas.get(PARTITION).reached() >= written);
+        n2.await("all is here", () -> n2.replicas.get(PARTITION).appliedIndex() >= written);
         assertThat(n2.read(PARTITION, "k", ReadLevel.EVENTUAL)).containsExactly(2);
         assertThat(n2.status(PARTITION).orElseThrow().role()).isEqualTo(Status.Role.FOLLOWER);
         var events = n2

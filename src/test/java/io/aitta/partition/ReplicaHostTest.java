@@ -3,6 +3,7 @@ package io.aitta.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.LiveFiles;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
@@ -45,7 +46,11 @@ class ReplicaHostTest {
     }
 
     private void startN2() {
-        n2 = new LiveNode("n2", dir.resolve("n2"), assignments, n1);
+        startN2(dir.resolve("n2"));
+    }
+
+    private void startN2(Path data) {
+        n2 = new LiveNode("n2", data, assignments, n1);
         n1.await("n2", () -> n1.directory.isReachable(Statuses.N2));
         n2.await("n1", () -> n2.directory.isReachable(Statuses.N1));
     }
@@ -66,7 +71,7 @@ class ReplicaHostTest {
     void aReplicaThatWasTakenBackLeavesNothingAndMayComeAgain() {
         n1.write(P, "k", new byte[] {1});
         bringPToN2();
-        n2.await("the data", () -> n2.replicas.get(P).reached() == lastOfP());
+        n2.await("the data", () -> n2.replicas.get(P).appliedIndex() == lastOfP());
 
         assertThat(isDescribed(n2, P)).isTrue();
         change(new Change.Remove(Statuses.N2));
@@ -81,7 +86,7 @@ class ReplicaHostTest {
         bringPToN2();
         n2.await(
                 "the data again",
-                () -> n2.replicas.get(P) != null && n2.replicas.get(P).reached() == lastOfP());
+                () -> n2.replicas.get(P) != null && n2.replicas.get(P).appliedIndex() == lastOfP());
         assertThat(n2.read(P, "k", ReadLevel.EVENTUAL)).containsExactly(2);
     }
 
@@ -89,25 +94,25 @@ class ReplicaHostTest {
     void aReplicaThatFailedWhenItWasTakenAwayLeavesNothing() {
         n1.write(P, "k", new byte[] {1});
         bringPToN2();
-        n2.await("the data", () -> n2.replicas.get(P).reached() == lastOfP());
+        n2.await("the data", () -> n2.replicas.get(P).appliedIndex() == lastOfP());
         n2.review();
-        var front = n2.replicas.get(P).front();
+        var front = n2.replicas.get(P).actor();
         change(new Change.Remove(Statuses.N2));
         Adapter.toClassic(front).tell(Kill.getInstance(), ActorRef.noSender());
         n2.await(
-                "failed", () -> n2.replicas.get(P) == null || n2.replicas.get(P).front() != front);
+                "failed", () -> n2.replicas.get(P) == null || n2.replicas.get(P).actor() != front);
         give(P, n1);
         n2.await("removed", () -> !hasAnythingOf(n2, P));
     }
 
     @Test
     void aReplicaThatFailedIsBegunAgain() {
-        var front = n2.replicas.get(Q).front();
+        var front = n2.replicas.get(Q).actor();
         n2.write(Q, "k", new byte[] {1});
         Adapter.toClassic(front).tell(Kill.getInstance(), ActorRef.noSender());
         n2.await(
                 "begun again",
-                () -> n2.replicas.get(Q) != null && n2.replicas.get(Q).front() != front);
+                () -> n2.replicas.get(Q) != null && n2.replicas.get(Q).actor() != front);
         n2.await("primary", () -> n2.isPrimary(Q));
         assertThat(n2.read(Q, "k", ReadLevel.STRONG)).containsExactly(1);
     }
@@ -121,9 +126,7 @@ class ReplicaHostTest {
 
         var asker = n1.kit.<Replica.Answer>createTestProbe();
         var operation = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
-        n1.entities
-                .of(P, Statuses.N2)
-                .tell(new Replica.Write(7, 0, false, 10_000, asker.getRef(), 0, List.of(operation)));
+        n1.entities.of(P, Statuses.N2).tell(Requests.write(7, 0, false, 10_000, asker.getRef(), 0, List.of(operation)));
         var written = asker.expectMessageClass(Replica.Written.class);
         assertThat(written.outcomes().get(0).group()).isEqualTo(7);
     }
@@ -137,7 +140,7 @@ class ReplicaHostTest {
         var asker = n1.kit.<Replica.Answer>createTestProbe();
         n1.entities
                 .of(P, Statuses.N2)
-                .tell(new Replica.Read(ReadLevel.STRONG, 10_000, asker.getRef(), 7, 0, FakeStore.gets("k")));
+                .tell(Requests.read(ReadLevel.STRONG, 10_000, asker.getRef(), 7, 0, FakeStore.gets("k")));
         asker.expectNoMessage(Duration.ofMillis(200));
         assignments.primaries.put(P, Statuses.N1);
         asker.expectMessageClass(Replica.ReadValues.class);
@@ -152,7 +155,7 @@ class ReplicaHostTest {
         var operation = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
         n1.entities
                 .of(fresh, Statuses.N2)
-                .tell(new Replica.Write(7, 0, false, 10_000, asker.getRef(), 0, List.of(operation)));
+                .tell(Requests.write(7, 0, false, 10_000, asker.getRef(), 0, List.of(operation)));
         asker.expectNoMessage(Duration.ofMillis(100));
         assignments.found(fresh, Statuses.N2);
         n2.review();
@@ -176,6 +179,25 @@ class ReplicaHostTest {
         assertThat(n2.store.replica(Q).mark().getLeaving()).isFalse();
     }
 
+    /** The store is ahead if it took over a full copy, but forcing that to disk has failed, and the log with it. */
+    @Test
+    void aStoreThatIsAheadOfTheBinlogIsForcedToDiskBeforeTheBinlogReliesOnIt() {
+        n2.write(Q, "k", new byte[] {1});
+        var status = n2.status(Q).orElseThrow();
+        var log = n2.replicas.get(Q).log;
+        n2.store
+                .replica(Q)
+                .skip(status.lastIndex().next().value(), status.lastTerm().value(), status.membership());
+        Adapter.toClassic(log).tell(Kill.getInstance(), ActorRef.noSender());
+        n2.await("begun again", () -> n2.replicas.get(Q).log != log && n2.isPrimary(Q));
+
+        LiveFiles.copy(dir.resolve("n2"), dir.resolve("power-cut"));
+        endN2();
+        startN2(dir.resolve("power-cut"));
+        n2.await("primary", () -> n2.isPrimary(Q));
+        assertThat(n2.read(Q, "k", ReadLevel.STRONG)).containsExactly(1);
+    }
+
     @Test
     void aReplicaThatIsGivenAgainBeforeItsRemovalWasBegunGoesOnWithWhatItHas() {
         n2.write(Q, "k", new byte[] {1});
@@ -191,7 +213,7 @@ class ReplicaHostTest {
     void aNodeThatHasForgottenWhatItHeldRemovesNothingButDroppedTables() {
         n2.write(Q, "k", new byte[] {1});
         bringPToN2();
-        n2.await("the data", () -> n2.replicas.get(P).reached() == lastOfP());
+        n2.await("the data", () -> n2.replicas.get(P).appliedIndex() == lastOfP());
         endN2();
         assignments.known = false;
         assignments.give(Q, Statuses.N1);
@@ -232,7 +254,7 @@ class ReplicaHostTest {
     }
 
     private void change(Change change) {
-        n1.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
+        n1.replicas.get(P).log.tell(new ReplicaLog.Decide(new Input.ChangeMembership(change)));
         boolean added = change instanceof Change.AddLearner;
         n1.await("the change", () -> n1.status(P).orElseThrow().membership().contains(Statuses.N2) == added);
     }

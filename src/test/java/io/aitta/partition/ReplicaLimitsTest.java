@@ -13,6 +13,7 @@ import io.aitta.core.replication.Status;
 import io.aitta.core.replication.Term;
 import io.aitta.journal.StalledDisk;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
+import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -77,7 +79,7 @@ class ReplicaLimitsTest {
         second.review();
         first.replicas
                 .get(P)
-                .log()
+                .log
                 .tell(new ReplicaLog.Decide(new Input.ChangeMembership(new Input.Change.AddLearner(Statuses.N2))));
         first.write(P, "first", new byte[10]);
         second.await("n2 follows", () -> reached(second) > 1 && reached(second) == reached(first));
@@ -94,9 +96,25 @@ class ReplicaLimitsTest {
         again.await("n2 has caught up", () -> reached(again) == reached(first));
     }
 
+    /** The request has more bytes than a message between nodes. */
+    @Test
+    void manyLongKeysAreReadFromAnotherNode() {
+        start(Statuses.N1, Statuses.N2);
+        var primary = primary().orElseThrow();
+        var other = nodes.stream().filter(node -> node != primary).findFirst().orElseThrow();
+        primary.write(P, "k", new byte[3]);
+        var keys = IntStream.range(0, 3_000)
+                .mapToObj(i -> ("k".repeat(1_000) + i).getBytes(StandardCharsets.UTF_8))
+                .toList();
+        var answer = other.router.read(P, keys, ReadLevel.STRONG, System.nanoTime() + TimeUnit.SECONDS.toNanos(10));
+        assertThat(answer.toCompletableFuture().orTimeout(20, TimeUnit.SECONDS).join())
+                .isInstanceOfSatisfying(ReadAnswer.Values.class, found -> assertThat(found.values())
+                        .hasSize(keys.size()));
+    }
+
     private static long reached(LiveNode node) {
         var replica = node.replicas.get(P);
-        return replica == null ? 0 : replica.reached();
+        return replica == null ? 0 : replica.appliedIndex();
     }
 
     @Test
@@ -112,8 +130,7 @@ class ReplicaLimitsTest {
         long before = node.journal.queueDepth();
         node.replicas
                 .get(P)
-                .front()
-                .tell(new Replica.StoreForced(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
+                .decide(new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
         node.write(P, "last", new byte[3]);
         node.await("the checkpoint is saved", () -> node.journal.queueDepth() <= before);
         // The copy is like the disk after a kill: data that the store has not flushed is lost.
@@ -135,7 +152,7 @@ class ReplicaLimitsTest {
         var target = nodes.stream().filter(node -> node != old).findFirst().orElseThrow();
         old.write(P, "k", new byte[3]);
         target.await("it follows", () -> reached(target) == reached(old));
-        old.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
+        old.replicas.get(P).log.tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));
         target.await("it is elected", () -> target.status(P)
                 .filter(status -> status.role() == Status.Role.PRIMARY)
                 .isPresent());
@@ -164,9 +181,7 @@ class ReplicaLimitsTest {
         var mark = local.store().mark();
         var key = List.of("k".getBytes(StandardCharsets.UTF_8));
         try (var disk = new StalledDisk(node.journal, ReplicaLog.persistenceId(node.id, P))) {
-            local.front()
-                    .tell(new Replica.StoreForced(
-                            new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
+            local.decide(new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
             long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(3);
             for (int i = 0; i < 40_000 && System.nanoTime() < until; i++) {
                 node.router.read(P, key, ReadLevel.STRONG, System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(100));

@@ -79,6 +79,14 @@ class ReplicaTest {
 
     @BeforeEach
     void start() {
+        begin();
+        KIT.createTestProbe().awaitAssert(() -> {
+            assertThat(replicas.get(PARTITION)).isNotNull();
+            return null;
+        });
+    }
+
+    private void begin() {
         var wiring = new ReplicaWiring(
                 N1,
                 null,
@@ -86,9 +94,9 @@ class ReplicaTest {
                 new CopyLimits(1, 0),
                 new OneReplica(store),
                 null,
-                null,
                 replicas,
                 new NodeDirectory(),
+                null,
                 new FakePlacements(),
                 (partition, node) -> passedOn.getRef()::tell,
                 mail.getRef(),
@@ -110,10 +118,6 @@ class ReplicaTest {
                         return Behaviors.same();
                     });
                 }));
-        KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(replicas.get(PARTITION)).isNotNull();
-            return null;
-        });
     }
 
     @AfterEach
@@ -131,7 +135,7 @@ class ReplicaTest {
         write(2, false);
         write(1, false);
         log.expectNoMessage(Duration.ofMillis(50));
-        front.tell(Replica.Signal.TAKEN);
+        front.tell(Replica.Signal.BATCH_APPENDED);
         assertThat(proposed()).containsExactly("2/0", "2/1", "3/0");
     }
 
@@ -146,7 +150,7 @@ class ReplicaTest {
 
         becomes(Statuses.primary(N1, 1));
         assertThat(proposed()).containsExactly("1/0", "1/1", "1/2", "1/3");
-        front.tell(Replica.Signal.TAKEN);
+        front.tell(Replica.Signal.BATCH_APPENDED);
         assertThat(proposed()).containsExactly("1/4", "1/5", "2/0", "2/1");
     }
 
@@ -172,7 +176,7 @@ class ReplicaTest {
         write(2, false);
         inFlight.propose(propose().writes());
         inFlight.accepted(new LogIndex(2), new Term(1));
-        front.tell(new Replica.Displaced(inFlight.applied(new LogIndex(2), new Term(2), List.of())));
+        inFlight.applied(new LogIndex(2), new Term(2), List.of());
         var refused = asker.expectMessageClass(Replica.Refused.class);
         assertThat(refused.ranges()).containsExactly(new Replica.Range(1, 0, 2));
         assertThat(refused.reason()).isEqualTo(Reason.NO_PRIMARY);
@@ -187,7 +191,7 @@ class ReplicaTest {
                 Operations.delete(key, null),
                 Operations.set(key, key, null),
                 Operations.deleteRange(KeySpan.ALL, null));
-        front.tell(new Replica.Write(1, 0, false, 30_000, asker.getRef(), 0, operations));
+        front.tell(Requests.write(1, 0, false, 30_000, asker.getRef(), 0, operations));
         var refused = asker.expectMessageClass(Replica.Refused.class);
         assertThat(refused.reason()).isEqualTo(Reason.DISK_FULL);
         assertThat(refused.ranges()).containsExactly(new Replica.Range(1, 1, 1));
@@ -195,8 +199,8 @@ class ReplicaTest {
         assertThat(proposed()).containsExactly("1/0", "1/2");
 
         replicas.disks().heard(N3, DiskRoom.ENOUGH);
-        front.tell(Replica.Signal.TAKEN);
-        front.tell(new Replica.Write(2, 0, false, 30_000, asker.getRef(), 0, operations));
+        front.tell(Replica.Signal.BATCH_APPENDED);
+        front.tell(Requests.write(2, 0, false, 30_000, asker.getRef(), 0, operations));
         assertThat(proposed()).containsExactly("2/0", "2/1", "2/2");
     }
 
@@ -214,20 +218,20 @@ class ReplicaTest {
         becomes(Statuses.primary(N1, 1));
         write(1, false);
         propose();
-        front.tell(new Replica.Write(9, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
+        front.tell(Requests.write(9, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
         assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.DEADLINE_EXCEEDED);
     }
 
     @Test
     void whatFindsNoPrimaryInTimeIsRefused() {
-        front.tell(new Replica.Write(1, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
+        front.tell(Requests.write(1, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
         assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.NO_PRIMARY);
     }
 
     @Test
     void whatWasPassedOnTooOftenIsRefused() {
         becomes(Statuses.secondaryOf(N2, 1));
-        front.tell(new Replica.Write(1, 0, false, 5_000, asker.getRef(), 16, List.of(new byte[1])));
+        front.tell(Requests.write(1, 0, false, 5_000, asker.getRef(), 16, List.of(new byte[1])));
         assertThat(asker.expectMessageClass(Replica.Refused.class).message()).contains("passed on 16 times");
     }
 
@@ -247,7 +251,7 @@ class ReplicaTest {
     @Test
     void whatWaitsWhileTheRoleIsHandedOverGoesOnAsSoonAsTheNewPrimaryIsKnown() {
         becomes(transferring());
-        local.stuckSinceNanos = System.nanoTime();
+        local.handOverSinceNanos = System.nanoTime();
         write(2, false);
         read(ReadLevel.STRONG);
         passedOn.expectNoMessage(Duration.ofMillis(60));
@@ -269,17 +273,17 @@ class ReplicaTest {
     @Test
     void aHandOverThatComesToNothingIsNotCounted() {
         becomes(transferring());
-        local.stuckSinceNanos = System.nanoTime();
+        local.handOverSinceNanos = System.nanoTime();
         write(1, false);
         becomes(Statuses.primary(N1, 1));
         assertThat(proposed()).containsExactly("1/0");
         KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(local.stuckSinceNanos).isZero();
+            assertThat(local.handOverSinceNanos).isZero();
             return null;
         });
         becomes(Statuses.secondaryOf(N2, 1));
         write(1, false);
-        front.tell(Replica.Signal.TAKEN);
+        front.tell(Replica.Signal.BATCH_APPENDED);
         passedOn.expectMessageClass(Replica.Write.class);
         assertThat(replicas.handOvers().newest()).isEmpty();
     }
@@ -308,11 +312,21 @@ class ReplicaTest {
         log.expectTerminated(front);
     }
 
+    /** {@link ReplicaHost} found no replica that it had to stop first. */
+    @Test
+    void aReplicaWhoseRemovalBeganWhileItWasStartedRetiresByItself() {
+        KIT.stop(front);
+        replicas.leaving().add(PARTITION);
+        begin();
+        assertThat(passivated.receiveMessage()).isEqualTo(front);
+        assertThat(replicas.get(PARTITION)).isNull();
+    }
+
     @Test
     void aReplicaThatRetiresEndsAtOnceIfItsNodeDoes() {
         becomes(Statuses.secondaryOf(N2, 1));
         // The log cannot end before the replica has received both messages.
-        local.log().tell(HANG);
+        local.log.tell(HANG);
         log.expectMessage(HANG);
         front.tell(Replica.Signal.RETIRE);
         front.tell(Replica.Signal.STOP);
@@ -335,7 +349,7 @@ class ReplicaTest {
     void whatWasPassedToAndFroGoesOnAfterAPauseOnly() {
         becomes(Statuses.secondaryOf(N2, 1));
         long before = System.nanoTime();
-        front.tell(new Replica.Write(1, 0, false, 5_000, asker.getRef(), 3, List.of(new byte[1])));
+        front.tell(Requests.write(1, 0, false, 5_000, asker.getRef(), 3, List.of(new byte[1])));
         assertThat(passedOn.expectMessageClass(Replica.Write.class).hops()).isEqualTo(4);
         assertThat(Duration.ofNanos(System.nanoTime() - before)).isGreaterThan(Duration.ofMillis(10));
     }
@@ -369,7 +383,7 @@ class ReplicaTest {
     }
 
     private void failLog() {
-        local.log().tell(FAIL);
+        local.log.tell(FAIL);
     }
 
     @Test
@@ -379,12 +393,12 @@ class ReplicaTest {
         read(ReadLevel.STRONG);
         read(ReadLevel.STRONG);
         for (int i = 0; i < 1_000; i++) {
-            front.tell(Replica.Signal.LOG_MOVED);
+            front.tell(Replica.Signal.LOG_PROGRESSED);
         }
         // This read is answered at once, when the replica has handled everything before it.
         read(ReadLevel.EVENTUAL);
         asker.expectMessageClass(Replica.ReadValues.class);
-        local.log().tell(MARK);
+        local.log.tell(MARK);
         long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - before);
         int asked = 0;
         for (var message = log.receiveMessage(); message != MARK; message = log.receiveMessage()) {
@@ -400,21 +414,20 @@ class ReplicaTest {
     void forALearnersSakeWritersAreSlowedDownAndItEndsByItself() {
         var learner = new NodeId("n9");
         becomes(with(new Membership(Statuses.ALL.voters(), List.of(learner))));
-        front.tell(new Replica.SlowDown(N2));
-        KIT.createTestProbe().awaitAssert(Duration.ofSeconds(20), () -> {
-            front.tell(new Replica.SlowDown(learner));
-            assertThat(local.slowedFor()).contains(learner);
-            return null;
-        });
-        local.learnerLag = OptionalLong.of(1_000);
+        slowDownFor(N2);
+        assertThat(local.slowedFor()).isEmpty();
+        slowDownFor(learner);
+        assertThat(local.slowedFor()).contains(learner);
+        local.throttle.look(OptionalLong.of(1_000), System.nanoTime());
         write(1, false);
         assertThat(proposed()).containsExactly("1/0");
-        front.tell(Replica.Signal.TAKEN);
+        front.tell(Replica.Signal.BATCH_APPENDED);
         becomes(with(Membership.ofVoters(N1, N2, N3, learner)));
-        KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(local.slowedFor()).isEmpty();
-            return null;
-        });
+        assertThat(local.slowedFor()).isEmpty();
+    }
+
+    private void slowDownFor(NodeId node) {
+        local.throttle.wanted(node, local.status().orElseThrow(), System.nanoTime());
     }
 
     // ---- reads --------------------------------------------------------------------------------------------------
@@ -428,7 +441,7 @@ class ReplicaTest {
         becomes(Statuses.secondaryOf(N2, 10));
         read(new ReadLevel.Session(10));
         store.reach(10);
-        front.tell(Replica.Signal.LOG_MOVED);
+        front.tell(Replica.Signal.LOG_PROGRESSED);
         assertThat(asker.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
         passedOn.expectNoMessage(Duration.ZERO);
     }
@@ -440,6 +453,18 @@ class ReplicaTest {
         var read = passedOn.expectMessageClass(Replica.Read.class);
         assertThat(read.level()).isEqualTo(new ReadLevel.Session(10));
         assertThat(read.hops()).isEqualTo(1);
+    }
+
+    /** The answer to a FAST write has the place of the write before it is applied. */
+    @Test
+    void thePrimaryAnswersASessionWithAFastWriteOnceThatIsApplied() {
+        store.reach(9);
+        becomes(Statuses.primary(N1, 10));
+        read(new ReadLevel.Session(10));
+        asker.expectNoMessage(Duration.ofMillis(50));
+        store.reach(10);
+        front.tell(Replica.Signal.LOG_PROGRESSED);
+        assertThat(asker.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
     }
 
     @Test
@@ -515,6 +540,41 @@ class ReplicaTest {
     }
 
     @Test
+    void aReadThatTheStoreCannotAnswerIsRefusedAndTheReplicaGoesOn() {
+        store.damage();
+        store.reach(9);
+        becomes(Statuses.primary(N1, 9));
+        read(ReadLevel.STRONG);
+        expectUnreadable();
+
+        becomes(lapsed());
+        read(ReadLevel.STRONG);
+        becomes(Statuses.primary(N1, 9));
+        expectUnreadable();
+
+        becomes(Statuses.secondaryOf(N2, 10));
+        read(ReadLevel.EVENTUAL);
+        expectUnreadable();
+        // The time stands still, so the read does not wait for too long.
+        long now = System.nanoTime();
+        nanos = () -> now;
+        read(new ReadLevel.Session(10));
+        store.reach(10);
+        front.tell(Replica.Signal.LOG_PROGRESSED);
+        expectUnreadable();
+
+        becomes(Statuses.primary(N1, 9));
+        write(1, false);
+        assertThat(proposed()).containsExactly("1/0");
+    }
+
+    private void expectUnreadable() {
+        var refused = asker.expectMessageClass(Replica.Refused.class);
+        assertThat(refused.reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(refused.message()).contains("could not be read", "a block is damaged");
+    }
+
+    @Test
     void readsThatWaitAreBounded() {
         IntStream.range(0, 3).forEach(i -> read(ReadLevel.STRONG));
         assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.OVERLOADED);
@@ -535,7 +595,7 @@ class ReplicaTest {
 
     private void becomes(Status status) {
         local.publish(status);
-        front.tell(Replica.Signal.LOG_MOVED);
+        front.tell(Replica.Signal.LOG_PROGRESSED);
     }
 
     private static Status transferring() {
@@ -572,11 +632,11 @@ class ReplicaTest {
 
     private void write(int operations, boolean fast) {
         var all = IntStream.range(0, operations).mapToObj(i -> new byte[1]).toList();
-        front.tell(new Replica.Write(++lastGroup, 0, fast, 30_000, asker.getRef(), 0, all));
+        front.tell(Requests.write(++lastGroup, 0, fast, 30_000, asker.getRef(), 0, all));
     }
 
     private void read(ReadLevel level) {
-        front.tell(new Replica.Read(level, 30_000, asker.getRef(), 77, 0, FakeStore.gets("k")));
+        front.tell(Requests.read(level, 30_000, asker.getRef(), 77, 0, FakeStore.gets("k")));
     }
 
     private ReplicaLog.Propose propose() {
@@ -585,8 +645,7 @@ class ReplicaTest {
 
     private List<String> proposed() {
         return propose().writes().stream()
-                .flatMap(run -> IntStream.range(0, run.count())
-                        .mapToObj(i -> run.write().group() + "/" + (run.write().first() + i)))
+                .flatMap(run -> IntStream.range(0, run.count()).mapToObj(i -> run.group() + "/" + (run.first() + i)))
                 .toList();
     }
 

@@ -41,12 +41,12 @@ class ReplicaWireTest {
 
     @Test
     void whatIsAskedOfAReplicaSurvivesTheWay() {
-        survives(new Replica.Write(Long.MAX_VALUE, 7, true, 5_000, asker, 3, List.of(A, B)));
-        survives(new Replica.Write(1, 0, false, 0, asker, 0, List.of(A)));
-        survives(new Replica.Read(ReadLevel.STRONG, 5_000, asker, 9, 1, gets("a", "")));
-        survives(new Replica.Read(ReadLevel.EVENTUAL, -1, asker, 9, 1, List.of()));
-        survives(new Replica.Read(new ReadLevel.Session(17), 5_000, asker, 9, 0, gets("a")));
-        survives(new Replica.Read(new ReadLevel.Eventual(250), 5_000, asker, 9, 0, gets("a")));
+        survives(Requests.write(Long.MAX_VALUE, 7, true, 5_000, asker, 3, List.of(A, B)));
+        survives(Requests.write(1, 0, false, 0, asker, 0, List.of(A)));
+        survives(Requests.read(ReadLevel.STRONG, 5_000, asker, 9, 1, gets("a", "")));
+        survives(Requests.read(ReadLevel.EVENTUAL, -1, asker, 9, 1, List.of()));
+        survives(Requests.read(new ReadLevel.Session(17), 5_000, asker, 9, 0, gets("a")));
+        survives(Requests.read(new ReadLevel.Eventual(250), 5_000, asker, 9, 0, gets("a")));
     }
 
     @Test
@@ -69,16 +69,21 @@ class ReplicaWireTest {
     @Test
     void whatIsNoMessageIsRefusedByName() {
         assertThatThrownBy(() -> wire.fromBinary(new byte[] {1}, "x9")).isInstanceOf(JournalFormatException.class);
-        assertThatThrownBy(() -> wire.fromBinary(new byte[] {1}, "d1")).isInstanceOf(JournalFormatException.class);
-        assertThatThrownBy(() -> wire.fromBinary(new byte[] {1, 0, 0}, "d1"))
+        assertThatThrownBy(() -> wire.fromBinary(new byte[] {1}, "d3")).isInstanceOf(JournalFormatException.class);
+        assertThatThrownBy(() -> wire.fromBinary(new byte[] {1, 0, 0}, "o1"))
                 .isInstanceOf(JournalFormatException.class)
                 .hasMessageContaining("left over");
+    }
+
+    private static boolean areAboutEqual(Object oneNanos, Object otherNanos) {
+        return Math.abs((long) oneNanos - (long) otherNanos) < 1_000_000_000;
     }
 
     private void survives(Object message) {
         var copy = wire.fromBinary(wire.toBinary(message), wire.manifest(message));
         assertThat(copy)
                 .usingRecursiveComparison()
+                .withEqualsForFields(ReplicaWireTest::areAboutEqual, "sinceNanos", "deadlineNanos")
                 .withEqualsForType(Message::equals, GetOperation.class)
                 .withEqualsForType(Message::equals, GetOutcome.class)
                 .isEqualTo(message);

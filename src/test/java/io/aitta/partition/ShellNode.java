@@ -6,11 +6,13 @@ import io.aitta.LiveFiles;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.Sizes;
+import io.aitta.core.replication.Input;
 import io.aitta.core.replication.ReplicationConfig;
 import io.aitta.core.replication.Status;
 import io.aitta.journal.SimulatedDisk;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.peer.Bundle;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeClock;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.partition.peer.PeerCodec;
@@ -109,6 +111,7 @@ final class ShellNode {
         final Directory directory = new Directory();
         final LocalReplicas replicas = new LocalReplicas(new NodeClock(this::wallMillis, this::nanos));
         final Store store = RocksStore.open(storeDirectory, 1 << 20, NEVER_FULL);
+        final NodeCalls calls;
         final PartitionRouter router;
         private final ActorSystem system;
         private final ReplicaWire wire;
@@ -119,6 +122,8 @@ final class ShellNode {
         private final Map<ActorRef<?>, Home> homes = new IdentityHashMap<>();
 
         private ActorRef<Replica.Command> front;
+        /** Takes the place of the thread that reads from a connection. */
+        private ActorRef<Bundle> inbox;
         /** When the machine was suspended; below 0 while it is not. */
         private long suspendedAtNanos = -1;
 
@@ -131,14 +136,22 @@ final class ShellNode {
         private Process() {
             system = virtual.start(id + "-" + starts, disk.config().withFallback(CONFIG));
             wire = new ReplicaWire((ExtendedActorSystem) system);
-            router = new PartitionRouter(id, replicas, directory, world.placements, this::refTo);
+            calls = new NodeCalls(id, directory, Adapter.toTyped(system));
+            replicas.onLost(calls::lost);
+            router = new PartitionRouter(id, replicas, directory, world.placements, this::refTo, null, calls);
         }
 
         private void begin() {
             router.answeredBy(spawn(router.behavior(), "router"));
             var copies = new CopyLimits(2, 0);
             ActorRef<PeerMail.Command> mail =
-                    resident(PeerMail.create(id, replicas, directory, this::mail), PeerMail.NAME);
+                    spawn(PeerMail.create(id, replicas, directory, this::mail), PeerMail.NAME);
+            inbox = spawn(
+                    Behaviors.receiveMessage(bundle -> {
+                        PeerMail.receive(bundle, id, replicas);
+                        return Behaviors.same();
+                    }),
+                    "inbox");
             resident(SnapshotServer.create(replicas, copies), SnapshotServer.NAME);
             var wiring = new ReplicaWiring(
                     id,
@@ -158,10 +171,10 @@ final class ShellNode {
                     new ReplicaWiring.ReplicaLimits(24, 2 << 20, 12, 8, 512 << 10, 1 << 20),
                     copies,
                     store,
-                    disk.reader(),
-                    disk.purge(),
+                    disk.binlogs(),
                     replicas,
                     directory,
+                    calls,
                     world.placements,
                     this::refTo,
                     mail,
@@ -169,7 +182,7 @@ final class ShellNode {
                     world.random::nextLong,
                     ReplicaMetrics.none());
             front = spawn(Replica.create(ShellWorld.PARTITION, wiring, ref -> {}), "replica");
-            spawn(Checkpointer.create(store, replicas, CHECKPOINTS), "checkpointer");
+            Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS);
             spawn(watch(front), "watch");
         }
 
@@ -235,16 +248,15 @@ final class ShellNode {
         }
 
         void handOver() {
-            front.tell(Replica.Signal.HAND_OVER);
+            Optional.ofNullable(replicas.get(ShellWorld.PARTITION))
+                    .ifPresent(replica -> replica.decide(new Input.TransferPrimary(Optional.empty())));
         }
 
         // ---- the way to other processes -----------------------------------------------------------------------------
 
         private void mail(NodeId node, Bundle bundle) {
-            directory
-                    .residentOn(node, PeerMail.NAME, Adapter.toTyped(system))
-                    .orElseThrow()
-                    .tell(new PeerMail.Arrived(bundle));
+            var message = fitting(PeerCodec.encode(bundle));
+            world.send(this, node, there -> there.inbox.tell(PeerCodec.decode(message)));
         }
 
         private ReplicaRefs.Ref refTo(PartitionId partition, NodeId node) {
@@ -287,15 +299,14 @@ final class ShellNode {
         @SuppressWarnings("unchecked")
         private <T> T receive(Object message, Process from) {
             Object received = message;
-            if (message instanceof PeerMail.Arrived arrived) {
-                received = new PeerMail.Arrived(PeerCodec.decode(fitting(PeerCodec.encode(arrived.bundle()))));
-            } else if (message instanceof Replica.Write write) {
+            if (message instanceof Replica.Write write) {
                 fitting(from.wire.toBinary(write));
                 received = new Replica.Write(
                         write.group(),
                         write.first(),
                         write.fast(),
-                        write.remainingMillis(),
+                        nanos(),
+                        nanos() + write.deadlineNanos() - from.nanos(),
                         refTo(from.homeOf(write.replyTo())),
                         write.hops(),
                         write.operations());
@@ -303,7 +314,8 @@ final class ShellNode {
                 fitting(from.wire.toBinary(read));
                 received = new Replica.Read(
                         read.level(),
-                        read.remainingMillis(),
+                        nanos(),
+                        nanos() + read.deadlineNanos() - from.nanos(),
                         refTo(from.homeOf(read.replyTo())),
                         read.correlation(),
                         read.hops(),
@@ -314,7 +326,7 @@ final class ShellNode {
                 received = new SnapshotServer.Pull(
                         pull.partition(), pull.copy(), pull.afterRow(), refTo(from.homeOf(pull.replyTo())));
             } else if (message instanceof SnapshotServer.Chunk chunk) {
-                fitting(chunk.rows());
+                fitting(chunk.rows().rows());
             }
             return (T) received;
         }

@@ -230,7 +230,7 @@ final class ShellWorld implements AutoCloseable {
     private String contentOf(ShellNode node) {
         var replica = node.process().orElseThrow().store.replica(PARTITION);
         var digest = new ContentDigest();
-        try (var snapshot = replica.snapshot()) {
+        try (var snapshot = replica.view()) {
             boolean more = true;
             while (more) {
                 more = snapshot.readInto(digest, 1 << 20);

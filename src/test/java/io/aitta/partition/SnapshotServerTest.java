@@ -6,17 +6,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.core.kv.Batches;
+import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
 import io.aitta.partition.SnapshotServer.Chunk;
 import io.aitta.partition.SnapshotServer.NotNow;
-import io.aitta.partition.peer.NodeClock;
+import io.aitta.store.ReplicaStore;
 import io.aitta.store.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -31,17 +31,17 @@ class SnapshotServerTest {
     @TempDir
     Path directory;
 
-    private final TestProbe<SnapshotServer.Reply> receiver = KIT.createTestProbe();
     private RocksStore store;
+    private ReplicaStore rows;
     private ActorRef<SnapshotServer.Command> server;
 
     @BeforeEach
     void open() {
         store = RocksStore.open(directory, 8 << 20, 4 << 20);
         var replicas = new LocalReplicas();
-        var rows = store.replica(PARTITION);
+        rows = store.replica(PARTITION);
         replicas.add(new LocalReplica(
-                N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, new NodeClock()));
+                N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows, replicas));
         var random = new Random(1);
         for (int i = 1; i <= 6; i++) {
             byte[] value = new byte[100_000];
@@ -65,31 +65,34 @@ class SnapshotServerTest {
 
     @Test
     void whoAsksForTheFirstChunkAgainGetsItFromTheSameCopy() {
-        var first = (Chunk) ask(receiver, 0, null);
-        var again = (Chunk) ask(receiver, 0, null);
-        assertThat(again.copy()).isEqualTo(first.copy());
-        assertThat(again.rows()).isEqualTo(first.rows());
+        var first = (Chunk) ask(1, null);
+        rows.apply(7, 1, Batches.encode(1, List.of(Operations.deleteRange(KeySpan.ALL, null))));
+        var again = (Chunk) ask(1, null);
+        assertThat(again.mark()).isEqualTo(first.mark());
+        assertThat(again.rows().rows()).isEqualTo(first.rows().rows());
     }
 
     @Test
     void theLastChunkIsSentAgainUntilTheReceiverHasEnded() {
         byte[] after = null;
-        var chunk = (Chunk) ask(receiver, 0, null);
-        while (!chunk.last()) {
+        var chunk = ((Chunk) ask(1, null)).rows();
+        while (!chunk.isLast()) {
             after = chunk.lastRow();
-            chunk = (Chunk) ask(receiver, chunk.copy(), after);
+            chunk = ((Chunk) ask(1, after)).rows();
         }
         assertThat(after).as("the last row of the chunk before").isNotNull();
-        assertThat(((Chunk) ask(receiver, chunk.copy(), after)).rows()).isEqualTo(chunk.rows());
+        assertThat(((Chunk) ask(1, after)).rows().rows()).isEqualTo(chunk.rows());
 
-        var other = KIT.<SnapshotServer.Reply>createTestProbe();
-        assertThat(ask(other, 0, null)).isInstanceOf(NotNow.class);
-        server.tell(new SnapshotServer.GiveUp(chunk.copy()));
-        assertThat(ask(other, 0, null)).isInstanceOf(Chunk.class);
+        assertThat(ask(2, null)).isInstanceOf(NotNow.class);
+        server.tell(new SnapshotServer.GiveUp(1));
+        assertThat(ask(1, after)).as("a copy that was closed").isInstanceOf(NotNow.class);
+        assertThat(ask(2, null)).isInstanceOf(Chunk.class);
     }
 
-    private SnapshotServer.Reply ask(TestProbe<SnapshotServer.Reply> who, long copy, byte[] after) {
-        server.tell(new SnapshotServer.Pull(PARTITION.toString(), copy, after, who.getRef()));
-        return who.receiveMessage(Duration.ofSeconds(20));
+    /** Each request has a sender of its own. */
+    private SnapshotServer.Reply ask(long copy, byte[] after) {
+        var receiver = KIT.<SnapshotServer.Reply>createTestProbe();
+        server.tell(new SnapshotServer.Pull(PARTITION, copy, after, receiver.getRef()));
+        return receiver.receiveMessage(Duration.ofSeconds(20));
     }
 }

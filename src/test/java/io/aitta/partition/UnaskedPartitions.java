@@ -47,7 +47,7 @@ public abstract class UnaskedPartitions implements PartitionAccess {
 
     @Override
     public CompletionStage<ChangesAnswer> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String moment, long deadlineNanos) {
+            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
         throw unexpected("reads changes");
     }
 

@@ -93,7 +93,7 @@ class UnseenMovesTest {
         int before = handOvers().size();
         from.await("handed over", () -> {
             if (from.isPrimary(P)) {
-                from.replicas.get(P).log().tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(to.id))));
+                from.replicas.get(P).log.tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(to.id))));
             }
             return to.isPrimary(P);
         });
@@ -107,19 +107,19 @@ class UnseenMovesTest {
         primary.await("removed", () -> {
             primary.replicas
                     .get(P)
-                    .log()
+                    .log
                     .tell(new ReplicaLog.Decide(new Input.ChangeMembership(new Input.Change.Remove(other.id))));
             return !primary.status(P).orElseThrow().membership().contains(other.id);
         });
         var replica = other.replicas.get(P);
         ASSIGNMENTS.give(P, primary.id);
-        replica.front().tell(Replica.Signal.RETIRE);
+        replica.actor().tell(Replica.Signal.RETIRE);
         other.await("stopped", () -> other.replicas.get(P) == null);
         // A node that does not know about the removal yet still sends its requests there.
         var probe = primary.kit.<Replica.Answer>createTestProbe();
         primary.entities
                 .of(P, other.id)
-                .tell(new Replica.Read(ReadLevel.STRONG, 20_000, probe.getRef(), 5, 0, FakeStore.gets("k")));
+                .tell(Requests.read(ReadLevel.STRONG, 20_000, probe.getRef(), 5, 0, FakeStore.gets("k")));
         assertThat(probe.expectMessageClass(Replica.ReadValues.class, Duration.ofSeconds(20))
                         .strong())
                 .isTrue();

@@ -2,9 +2,11 @@ package io.aitta.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.config.TestSettings;
 import io.aitta.partition.ReplicaWiring.ReplicaLimits;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
@@ -18,9 +20,9 @@ class WriteQueueTest {
     @Test
     void ofACallThatFindsRoomOnlyInPartTheBeginningIsTaken() {
         var queue = new WriteQueue(limits(3, 1_000, 10, 1_000));
-        assertThat(queue.offer(run(1, 2, 10))).isEqualTo(2);
-        assertThat(queue.offer(run(2, 2, 10))).isEqualTo(1);
-        assertThat(queue.offer(run(3, 2, 10))).isZero();
+        assertThat(queue.offer(write(1, 2, 10))).isEqualTo(2);
+        assertThat(queue.offer(write(2, 2, 10))).isEqualTo(1);
+        assertThat(queue.offer(write(3, 2, 10))).isZero();
         assertThat(queue.count()).isEqualTo(3);
         assertThat(queue.bytes()).isEqualTo(30);
     }
@@ -28,14 +30,24 @@ class WriteQueueTest {
     @Test
     void bytesAreBoundedToo() {
         var queue = new WriteQueue(limits(100, 25, 10, 1_000));
-        assertThat(queue.offer(run(1, 3, 10))).isEqualTo(2);
+        assertThat(queue.offer(write(1, 3, 10))).isEqualTo(2);
+    }
+
+    /** Otherwise the last keys would be refused again and again, because a client sends the whole request again. */
+    @Test
+    void allKeysOfARequestFindRoomInOnePartition() {
+        var settings = TestSettings.with(Map.of());
+        var queue = new WriteQueue(ReplicaSettings.read(settings).limits());
+        int keys = settings.limits().keysPerRequest();
+        int bytes = settings.limits().requestBytes() / keys;
+        assertThat(queue.offer(write(1, keys, bytes))).isEqualTo(keys);
     }
 
     @Test
     void aBatchEndsAtItsBytesButHoldsOneOperationHoweverLarge() {
         var queue = new WriteQueue(limits(100, 1_000, 10, 35));
-        queue.offer(run(1, 3, 10));
-        queue.offer(run(2, 1, 90));
+        queue.offer(write(1, 3, 10));
+        queue.offer(write(2, 1, 90));
         assertThat(counts(queue.takeBatch(10, NOW, late -> {}))).containsExactly(2);
         assertThat(counts(queue.takeBatch(10, NOW, late -> {}))).containsExactly(1);
         assertThat(counts(queue.takeBatch(10, NOW, late -> {}))).containsExactly(1);
@@ -45,23 +57,23 @@ class WriteQueueTest {
     @Test
     void whatIsLateGoesIntoNoBatch() {
         var queue = new WriteQueue(limits(100, 1_000, 10, 1_000));
-        queue.offer(run(1, 0, operations(2, 1), NOW));
-        queue.offer(run(2, 1, 1));
-        var late = new ArrayList<WriteRun>();
+        queue.offer(write(1, 0, operations(2, 1), NOW));
+        queue.offer(write(2, 1, 1));
+        var late = new ArrayList<Replica.Write>();
         assertThat(queue.takeBatch(10, NOW, late::add))
-                .extracting(run -> run.write().group())
+                .extracting(Replica.Write::group)
                 .containsExactly(2L);
-        assertThat(late).extracting(run -> run.write().range()).containsExactly(new Replica.Range(1, 0, 2));
+        assertThat(late).extracting(Replica.Write::range).containsExactly(new Replica.Range(1, 0, 2));
     }
 
     @Test
     void whatIsPutBackComesFirstAgain() {
         var queue = new WriteQueue(limits(100, 1_000, 2, 1_000));
-        queue.offer(run(1, 2, 1));
-        queue.offer(run(2, 2, 1));
+        queue.offer(write(1, 2, 1));
+        queue.offer(write(2, 2, 1));
         queue.putBack(queue.takeBatch(2, NOW, late -> {}));
         assertThat(queue.takeBatch(2, NOW, late -> {}))
-                .extracting(run -> run.write().group())
+                .extracting(Replica.Write::group)
                 .containsExactly(1L);
         assertThat(queue.count()).isEqualTo(2);
     }
@@ -70,18 +82,18 @@ class WriteQueueTest {
     void whatIsOfAKindCanBeTakenOutAndTheRestStaysInItsOrder() {
         var queue = new WriteQueue(limits(100, 1_000, 100, 1_000));
         var mixed = List.of(new byte[1], new byte[9], new byte[9], new byte[2]);
-        queue.offer(run(1, 5, mixed, NOW + 1));
-        queue.offer(run(2, 2, 9));
-        queue.offer(run(3, 1, 1));
-        var out = new ArrayList<WriteRun>();
+        queue.offer(write(1, 5, mixed, NOW + 1));
+        queue.offer(write(2, 2, 9));
+        queue.offer(write(3, 1, 1));
+        var out = new ArrayList<Replica.Write>();
         queue.takeOut(operation -> operation.length == 9, out::add);
         assertThat(out)
-                .extracting(run -> run.write().range())
+                .extracting(Replica.Write::range)
                 .containsExactly(new Replica.Range(1, 6, 2), new Replica.Range(2, 0, 2));
         assertThat(queue.count()).isEqualTo(3);
         assertThat(queue.bytes()).isEqualTo(4);
         assertThat(queue.takeBatch(10, NOW, late -> {}))
-                .extracting(run -> run.write().range())
+                .extracting(Replica.Write::range)
                 .containsExactly(new Replica.Range(1, 5, 1), new Replica.Range(1, 8, 1), new Replica.Range(3, 0, 1));
     }
 
@@ -91,16 +103,14 @@ class WriteQueueTest {
             @ForAll @IntRange(min = 1, max = 10) int batch) {
         var queue = new WriteQueue(limits(1_000, 10_000, batch, 60));
         for (int group = 0; group < calls.size(); group++) {
-            queue.offer(run(group, calls.get(group), 10));
+            queue.offer(write(group, calls.get(group), 10));
         }
         var out = new ArrayList<String>();
         while (!queue.isEmpty()) {
             int taken = 0;
-            for (var run : queue.takeBatch(batch, NOW, late -> {})) {
-                taken += run.count();
-                IntStream.range(0, run.count())
-                        .forEach(i ->
-                                out.add(run.write().group() + "/" + (run.write().first() + i)));
+            for (var write : queue.takeBatch(batch, NOW, late -> {})) {
+                taken += write.count();
+                IntStream.range(0, write.count()).forEach(i -> out.add(write.group() + "/" + (write.first() + i)));
             }
             assertThat(taken).isBetween(1, Math.min(batch, 6));
         }
@@ -119,19 +129,19 @@ class WriteQueueTest {
         return new ReplicaLimits(writes, bytes, 10, batchOperations, batchBytes, 1_000);
     }
 
-    private static WriteRun run(long group, int operations, int size) {
-        return run(group, 0, operations(operations, size), NOW + 1);
+    private static Replica.Write write(long group, int operations, int size) {
+        return write(group, 0, operations(operations, size), NOW + 1);
     }
 
-    private static WriteRun run(long group, int first, List<byte[]> operations, long deadlineNanos) {
-        return new WriteRun(new Replica.Write(group, first, false, 0, null, 0, operations), deadlineNanos, NOW);
+    private static Replica.Write write(long group, int first, List<byte[]> operations, long deadlineNanos) {
+        return new Replica.Write(group, first, false, NOW, deadlineNanos, null, 0, operations);
     }
 
     private static List<byte[]> operations(int count, int size) {
         return IntStream.range(0, count).mapToObj(i -> new byte[size]).toList();
     }
 
-    private static List<Integer> counts(List<WriteRun> runs) {
-        return runs.stream().map(WriteRun::count).toList();
+    private static List<Integer> counts(List<Replica.Write> runs) {
+        return runs.stream().map(Replica.Write::count).toList();
     }
 }

@@ -2,6 +2,7 @@ package io.aitta.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.core.Sizes;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.security.Protection;
 import java.util.ArrayList;
@@ -307,6 +308,44 @@ class CommandsTest {
         assertThat(open.partitions.valueBytesRead).hasValue(before);
         assertThat(client.call("GET", "{t}a")).isEqualTo("hello");
         assertThat(open.partitions.valueBytesRead).hasValue(before + 5);
+    }
+
+    /** A larger operation would end the binlog of every replica that gets it. */
+    @Test
+    void whatFitsIntoNoLogEntryIsRefused() {
+        client.call("SET", "k", "v");
+        String large = "x".repeat(Sizes.BATCH + 1);
+        int before = open.partitions.writes.size();
+        for (var command : List.of(
+                List.of("SET", "k", "v", "IFEQ", large),
+                List.of("DELIFEQ", "k", large),
+                List.of("HINCRBY", "h", large, "1"),
+                List.of("HINCRBYFLOAT", "h", large, "1"),
+                List.of("HSET", "h", large.substring(0, OpenRedisServer.LIMITS.valueBytes() + 1), "1"),
+                List.of("HDEL", "h", large))) {
+            assertThat((String) client.call(command.toArray(String[]::new)))
+                    .as(command.get(0))
+                    .startsWith("-ERR")
+                    .contains("exceeds maximum allowed size");
+        }
+        assertThat(open.partitions.writes).hasSize(before);
+    }
+
+    @Test
+    void manySmallValuesAreSetAtOnce() {
+        var command = new ArrayList<>(List.of("MSET"));
+        for (int i = 0; i < 75_000; i++) {
+            command.addAll(List.of("a", "1"));
+        }
+        assertThat(client.call(command.toArray(String[]::new))).isEqualTo("OK");
+    }
+
+    @Test
+    void watchingKeysDoesNotReadTheirValues() {
+        client.call("SET", "{t}a", "hello");
+        long before = open.partitions.valueBytesRead.get();
+        assertThat(client.call("WATCH", "{t}a", "{t}b")).isEqualTo("OK");
+        assertThat(open.partitions.valueBytesRead).hasValue(before);
     }
 
     @Test

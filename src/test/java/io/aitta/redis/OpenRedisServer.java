@@ -7,6 +7,7 @@ import io.aitta.core.NodeId;
 import io.aitta.gateway.Admission;
 import io.aitta.gateway.FakePartitions;
 import io.aitta.gateway.FakeTopology;
+import io.aitta.gateway.Routing;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.Tracing;
@@ -37,22 +38,21 @@ final class OpenRedisServer implements AutoCloseable {
         this(first, protection, connections, Duration.ofMinutes(2));
     }
 
-    OpenRedisServer(Topology first, Protection protection, int connections, Duration strangersTimeout) {
+    OpenRedisServer(Topology first, Protection protection, int connections, Duration authenticationTimeout) {
         topology.publish(first);
         server = RedisServer.open(
                         system,
                         "127.0.0.1",
                         new RedisSettings(true, 0, connections),
-                        LIMITS,
                         protection,
-                        new RedisServer.Behind(
+                        new RedisServer.NodeServices(
                                 new NodeId("n1"),
                                 partitions,
-                                topology,
+                                new Routing(topology),
                                 new Admission(LIMITS),
                                 metrics,
                                 Duration.ofSeconds(2),
-                                strangersTimeout))
+                                authenticationTimeout))
                 .toCompletableFuture()
                 .join();
     }

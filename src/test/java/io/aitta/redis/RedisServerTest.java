@@ -2,23 +2,32 @@ package io.aitta.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import io.aitta.core.PartitionId;
+import io.aitta.core.hash.KeyHash;
 import io.aitta.gateway.FakeTopology;
+import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Topology;
 import io.aitta.security.Protection;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.junit.jupiter.api.AfterAll;
@@ -186,6 +195,60 @@ class RedisServerTest {
         }
     }
 
+    /** The keys change together while the node reads them for a pipeline. */
+    @Test
+    void theKeysOfOneCommandAreReadAsOfOneMoment() {
+        var keys = IntStream.range(0, 32).mapToObj(i -> "{moment}" + i).toList();
+        var table = new PartitionId("default", 1, KeyHash.partitionOf("{moment}".getBytes(StandardCharsets.UTF_8), 16));
+        var value = new AtomicInteger();
+        Runnable change = () -> {
+            var next = ByteString.copyFromUtf8("v" + value.incrementAndGet());
+            keys.forEach(key -> open.partitions.apply(
+                    table,
+                    Operation.newBuilder()
+                            .setSet(SetOperation.newBuilder()
+                                    .setKey(ByteString.copyFromUtf8(key))
+                                    .setValue(next))
+                            .build()));
+        };
+        change.run();
+        open.partitions.afterGet = change;
+        client.write("GET {moment}0\r\n".repeat(20) + "MGET " + String.join(" ", keys) + "\r\n");
+        for (int i = 0; i < 20; i++) {
+            client.reply();
+        }
+        assertThat(new HashSet<>((List<?>) client.reply())).hasSize(1);
+        open.partitions.afterGet = () -> {};
+    }
+
+    @Test
+    void aReadBeforeReadonlyDoesNotGoToAReplicaThatLags() {
+        client.write("GET a\r\nREADONLY\r\n");
+        client.reply();
+        assertThat(client.reply()).isEqualTo("OK");
+        assertThat(open.partitions.lastLevel).isEqualTo(ReadLevel.STRONG);
+    }
+
+    /** The first write was refused and the second one was done, but its answer was lost. */
+    @Test
+    void aWriteThatIsSentAgainDoesNotComeAfterALaterOne() {
+        var tries = new AtomicInteger();
+        open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
+            case 1 ->
+                CompletableFuture.completedFuture(
+                        new WriteAnswer.Refused(new Refusal(Reason.OVERLOADED, "no more at once")));
+            case 2 -> {
+                open.partitions.apply(partition, operation);
+                yield CompletableFuture.completedFuture(new WriteAnswer.Unknown("its answer was lost"));
+            }
+            default -> null;
+        };
+        client.write("SET order first\r\nSET order second\r\n");
+        assertThat(client.reply()).isEqualTo("-TRYAGAIN no more at once");
+        assertThat(client.reply()).isEqualTo("OK");
+        assertThat(client.call("GET", "order")).isEqualTo("second");
+    }
+
     @Test
     void aPartitionThatStaysAwayIsToldBeforeLong() {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
@@ -312,6 +375,53 @@ class RedisServerTest {
         client.call("SET", "where", "orders");
         assertThat((String) client.call("EXEC")).startsWith("-CROSSSLOT");
         assertThat(client.call("GET", "where")).isEqualTo("default");
+    }
+
+    @Test
+    void aTableIsChosenByATransactionOnlyIfItIsDone() {
+        open.topology.publish(FakeTopology.of(4, "orders", 4).toBuilder()
+                .mergeFrom(FakeTopology.of(4, "default", 4))
+                .build());
+        client.call("WATCH", "where");
+        client.call("SET", "where", "default");
+        String transaction = "MULTI\r\nSELECT orders\r\nSET where orders\r\nEXEC\r\nGET where\r\n";
+        client.write(transaction.replace("SET where orders\r\n", ""));
+        assertThat(List.of(client.reply(), client.reply())).isEqualTo(List.of("OK", "QUEUED"));
+        assertThat(client.reply()).isNull();
+        assertThat(client.reply()).isEqualTo("default");
+        client.write(transaction);
+        assertThat(List.of(client.reply(), client.reply(), client.reply()))
+                .isEqualTo(List.of("OK", "QUEUED", "QUEUED"));
+        assertThat(client.reply()).isEqualTo(List.of("OK", "OK"));
+        assertThat(client.reply()).isEqualTo("orders");
+        client.call("SELECT", "default");
+        client.write("MULTI\r\nSET where new\r\nEXEC\r\nSELECT orders\r\n");
+        for (int i = 0; i < 4; i++) {
+            client.reply();
+        }
+        assertThat(client.call("GET", "where")).isEqualTo("orders");
+    }
+
+    /** Each reply has 4 MB. */
+    @Test
+    void aClientThatReadsNoRepliesDoesNotFillTheMemoryWithThem() {
+        for (int i = 0; i < 4_000; i++) {
+            open.partitions.putForScans("unread" + i + "x".repeat(1_000));
+        }
+        long before = commands();
+        try (var other = open.client()) {
+            other.write("KEYS unread*\r\n".repeat(40));
+            for (int i = 0; i < 40; i++) {
+                assertThat(client.call("KEYS", "unread*")).asList().hasSize(4_000);
+            }
+            assertThat(commands() - before - 41).isBetween(1L, 20L);
+        }
+    }
+
+    /** The number of commands that the server has begun. */
+    private long commands() {
+        String info = (String) client.call("INFO", "stats");
+        return Long.parseLong(info.replaceAll("(?s).*total_commands_processed:([0-9]+).*", "$1"));
     }
 
     @Test

@@ -68,10 +68,10 @@ class RequestReaderTest {
 
     @Test
     void strangersSayLittle() {
-        reader.strangerIs(true);
+        reader.setAuthenticated(false);
         assertThatThrownBy(() -> read("*11\r\n")).hasMessageContaining("unauthenticated multibulk length");
         var other = new RequestReader(10, 1 << 20);
-        other.strangerIs(true);
+        other.setAuthenticated(false);
         other.add("*1\r\n$100000\r\n".getBytes(StandardCharsets.ISO_8859_1));
         assertThatThrownBy(other::next).hasMessageContaining("unauthenticated bulk length");
     }

@@ -34,6 +34,8 @@ public final class TestCa {
         try {
             var builder = new ProcessBuilder(command).redirectErrorStream(true);
             builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
+            // The script runs many short Java processes, for which C2 would take more time than it saves.
+            builder.environment().put("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
             builder.environment().putAll(environment);
             var process = builder.start();
             String said = new String(process.getInputStream().readAllBytes());

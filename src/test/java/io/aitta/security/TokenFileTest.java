@@ -27,13 +27,13 @@ class TokenFileTest {
         assertThat(holder.may(Role.READ_ONLY, "orders.2026")).isTrue();
         assertThat(holder.may(Role.READ_ONLY, "orders2")).isFalse();
         assertThat(holder.may(Role.ADMIN, "orders")).isFalse();
-        assertThat(holder.mayEverywhere(Role.READ_ONLY)).isFalse();
+        assertThat(holder.may(Role.READ_ONLY, Grant.ALL)).isFalse();
     }
 
     @Test
     void a_role_without_tables_is_one_for_all() {
         var holder = one("ops " + HASH + " admin");
-        assertThat(holder.mayEverywhere(Role.ADMIN)).isTrue();
+        assertThat(holder.may(Role.ADMIN, Grant.ALL)).isTrue();
         assertThat(holder.may(Role.READ_WRITE, "any")).isTrue();
     }
 

@@ -10,6 +10,7 @@ import io.aitta.core.replication.Membership;
 import io.aitta.core.replication.PeerMessage;
 import io.aitta.core.replication.ReplicationConfig;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.TableOptions;
@@ -112,7 +113,7 @@ final class ClusterSimulation {
 
     /**
      * A cluster in which messages are lost or late, but nothing else fails by itself. Logs are not kept, so a new replica always
-     * gets a whole copy.
+     * gets a full copy.
      */
     static ClusterSimulation withoutCrashes(long seed, int partitions, Trace trace) {
         var world = new ClusterSimulation(
@@ -126,14 +127,9 @@ final class ClusterSimulation {
                 IntStream.rangeClosed(1, NODES).mapToObj(this::info).toList();
         List<NodeId> ids = founders.stream().map(NodeInfo::id).toList();
         ids.forEach(id -> nodes.put(id, new SimNode(this, id)));
-        var table = new TopologyCommand.CreateTable(
-                "t",
-                OptionalInt.of(partitions),
-                OptionalInt.of(3),
-                TableOptions.DEFAULT,
-                new TopologyCommand.TableDefaults(partitions, 3),
-                Set.copyOf(ids));
-        change(new TopologyCommand.FoundCluster("c", founders, ids.subList(0, 3), 3, table));
+        var table = new Order.CreateTable("t", OptionalInt.of(partitions), OptionalInt.of(3), TableOptions.DEFAULT);
+        var defaults = new TopologyCommand.TableDefaults(partitions, 3);
+        change(new TopologyCommand.FoundCluster("c", founders, ids.subList(0, 3), 3, table, defaults));
     }
 
     NodeInfo info(int number) {
@@ -160,7 +156,7 @@ final class ClusterSimulation {
         cutOff.clear();
         nodes.values().forEach(SimNode::resume);
         nodes.values().forEach(SimNode::restart);
-        submit(new TopologyCommand.PauseBalancing(false));
+        submit(new TopologyCommand.Ordered(new Order.PauseBalancing(false), Set.of()));
         converge();
         movesDone = topology.moves().begun();
     }

@@ -2,16 +2,16 @@ package io.aitta.sim;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.replication.Membership;
-import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Move;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
-import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Preference;
-import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.TopologyCommand;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -120,17 +120,17 @@ final class ClusterTrouble {
                 .map(one -> one.id)
                 .collect(Collectors.toSet());
         switch (world.random.nextInt(12)) {
-            case 0 -> world.submit(new TopologyCommand.DrainNode(node.id, Optional.empty(), up));
-            case 1 -> world.nodes().forEach(any -> world.submit(new TopologyCommand.UndrainNode(any.id)));
-            case 2 -> world.submit(new TopologyCommand.SetNodeWeight(node.id, world.random.nextInt(4)));
-            case 3 -> world.submit(new TopologyCommand.SetReplicas("t", world.random.nextInt(3) == 0 ? 5 : 3, up));
+            case 0 -> world.submit(new Ordered(new Order.DrainNode(node.id, Optional.empty()), up));
+            case 1 -> world.nodes().forEach(any -> world.submit(new Ordered(new Order.UndrainNode(any.id), up)));
+            case 2 -> world.submit(new Ordered(new Order.SetNodeWeight(node.id, world.random.nextInt(4)), up));
+            case 3 -> world.submit(new Ordered(new Order.SetReplicas("t", world.random.nextInt(3) == 0 ? 5 : 3), up));
             case 4 ->
-                world.submit(
-                        new TopologyCommand.SetLearners("t", "z" + world.random.nextInt(2), world.random.nextInt(2)));
+                world.submit(new Ordered(
+                        new Order.SetLearners("t", "z" + world.random.nextInt(2), world.random.nextInt(2)), up));
             case 5, 6, 7 -> migrate(up);
-            case 8 -> cancel();
-            case 9 -> world.submit(new TopologyCommand.Rebalance(Optional.empty()));
-            case 10 -> world.submit(new TopologyCommand.PauseBalancing(world.random.nextInt(4) == 0));
+            case 8 -> cancel(up);
+            case 9 -> world.submit(new Ordered(new Order.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+            case 10 -> world.submit(new Ordered(new Order.PauseBalancing(world.random.nextInt(4) == 0), up));
             default -> remove(node, up);
         }
     }
@@ -141,29 +141,29 @@ final class ClusterTrouble {
         NodeId from = any(partition.replicas()).node();
         world.submit(
                 new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), any(partition.voters())))));
-        world.submit(new TopologyCommand.OrderMove(
-                Epoch.ZERO,
-                new PlannedMove(
-                        partition.id(),
-                        Optional.of(to.id),
-                        Optional.of(from),
-                        ReplicaInfo.Role.VOTER,
-                        Move.Cause.ORDERED),
-                up,
-                0));
+        int number = partition.id().partition();
+        int what = world.random.nextInt(8);
+        var move = new Order.MoveReplica(
+                "t",
+                number,
+                what == 0 ? Optional.empty() : Optional.of(from),
+                what == 1 ? Optional.empty() : Optional.of(to.id),
+                world.random.nextBoolean(),
+                OptionalLong.empty());
+        world.submit(new Ordered(move, up));
     }
 
-    private void cancel() {
+    private void cancel(Set<NodeId> up) {
         List<Move> moves = world.topology().moves().underWay();
         if (!moves.isEmpty()) {
-            world.submit(new TopologyCommand.CancelMove(any(moves).id()));
+            world.submit(new Ordered(new Order.CancelMove(any(moves).id()), up));
         }
     }
 
     private void remove(SimNode node, Set<NodeId> up) {
         boolean isDead = node.life() == SimNode.Life.DEAD;
         if (isDead) {
-            world.submit(new TopologyCommand.RemoveNode(node.id, true, up));
+            world.submit(new Ordered(new Order.RemoveNode(node.id, true), up));
         }
     }
 

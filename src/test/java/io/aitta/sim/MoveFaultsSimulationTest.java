@@ -5,10 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.core.NodeId;
 import io.aitta.core.replication.Membership;
 import io.aitta.core.topology.EndedMove;
-import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Move;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
-import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.TopologyCommand;
 import io.aitta.proto.v1.MigrationPhase;
@@ -18,6 +17,7 @@ import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class MoveFaultsSimulationTest {
     private static final long SECOND = 1_000 * Plan.MS;
     private static final long SEEDS = Long.getLong("aitta.sim.faults", 1);
-    /** With more entries than this, the log no longer has the first ones, so a new replica needs a whole copy. */
+    /** With more entries than this, the log no longer has the first ones, so a new replica needs a full copy. */
     private static final long FILLING = 20;
 
     private enum Victim {
@@ -130,7 +130,7 @@ class MoveFaultsSimulationTest {
                 world.runUntil("the copy begins", () -> step().equals(Optional.of(MigrationPhase.COPYING)));
             }
             if (fault.step == MigrationPhase.TAKING_BACK) {
-                world.submit(new TopologyCommand.CancelMove(id, true));
+                world.submit(new TopologyCommand.GiveUpMove(id));
             }
             world.runUntil(
                     "the move comes to " + fault.step,
@@ -173,17 +173,16 @@ class MoveFaultsSimulationTest {
             target = others.get(0).id;
             world.moveOrchestratorTo(others.get(1));
             // Otherwise a rebalance might begin other moves at the same time.
-            world.submit(new TopologyCommand.PauseBalancing(true));
-            world.submit(new TopologyCommand.OrderMove(
-                    Epoch.ZERO,
-                    new PlannedMove(
-                            partition.id(),
-                            Optional.of(target),
-                            Optional.of(source),
-                            ReplicaInfo.Role.VOTER,
-                            Move.Cause.ORDERED),
-                    world.nodes().stream().map(node -> node.id).collect(Collectors.toSet()),
-                    0));
+            var up = world.nodes().stream().map(node -> node.id).collect(Collectors.toSet());
+            world.submit(new TopologyCommand.Ordered(new Order.PauseBalancing(true), up));
+            var move = new Order.MoveReplica(
+                    "t",
+                    partition.id().partition(),
+                    Optional.of(source),
+                    Optional.of(target),
+                    false,
+                    OptionalLong.empty());
+            world.submit(new TopologyCommand.Ordered(move, up));
             world.runUntil(
                     "the move begins",
                     () -> !world.topology().moves().underWay().isEmpty());

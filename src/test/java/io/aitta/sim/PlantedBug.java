@@ -76,9 +76,9 @@ enum PlantedBug {
         }
     }),
 
-    COUNT_ON_A_DISK_THAT_WAS_PUT_BACK(new Rules0() {
+    COUNT_ON_A_RESTORED_DISK(new Rules0() {
         @Override
-        protected boolean isPutBack(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
+        protected boolean isDiskRestored(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
             return false;
         }
     }),

@@ -23,7 +23,7 @@ import java.util.function.Consumer;
  */
 final class SimMember {
     private static final long MAX_PERSIST_NANOS = Plan.MS;
-    /** Applied entries between two checkpoints. There are few, so that new replicas need a whole copy. */
+    /** Applied entries between two checkpoints. There are few, so that new replicas need a full copy. */
     private static final int CHECKPOINT_EVERY = 8;
 
     final SimGroup group;
@@ -71,7 +71,7 @@ final class SimMember {
         return core.status(world.now());
     }
 
-    /** Whether this replica is primary, and {@code peer} needs a whole copy. */
+    /** Whether this replica is primary, and {@code peer} needs a full copy. */
     boolean givesCopyTo(NodeId peer) {
         return isPrimary()
                 && core.group()
@@ -168,7 +168,7 @@ final class SimMember {
                 store.apply(entry, durable.log().membershipAt(i), world.operations);
                 group.safety.applied(node.id, store);
                 if (i.value() % CHECKPOINT_EVERY == 0) {
-                    var forced = new Input.StoreForced(i, entry.term());
+                    var forced = new Input.StoreFlushed(i, entry.term());
                     later(0, () -> tell(forced));
                 }
             }

@@ -17,11 +17,11 @@ import io.aitta.core.topology.rules.Decision;
 import io.aitta.core.topology.rules.TopologyState;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * An orchestrator in a simulated cluster. It runs the conductor, but acts late and on a topology that may be outdated. It may not
@@ -96,7 +96,7 @@ final class SimOrchestrator {
         if (world.orchestrator() == this && world.reachesMeta(host)) {
             view = world.topology();
         }
-        last = conductor.decide(believed(), nodes(), reports, world.now(), world.now() / Plan.MS);
+        last = conductor.decide(believed(), up(), reports, world.now(), world.now() / Plan.MS);
         reports.keySet().retainAll(last.watch());
         last.watch().forEach(this::ask);
         var writes = new ArrayList<>(last.writes());
@@ -107,13 +107,11 @@ final class SimOrchestrator {
         }
     }
 
-    private Conductor.Nodes nodes() {
-        var up = new HashSet<NodeId>();
-        view.nodes().stream()
+    private Set<NodeId> up() {
+        return view.nodes().stream()
                 .map(node -> node.id())
                 .filter(node -> !host.suspected().contains(node))
-                .forEach(up::add);
-        return new Conductor.Nodes(up, Set.of());
+                .collect(Collectors.toSet());
     }
 
     private Topology believed() {

@@ -261,7 +261,7 @@ final class SimReplica {
     /** Ends the process, and restores its disk from the snapshot. */
     void putBack() {
         crash(true);
-        world.trace("%s has its disk put back", id);
+        world.trace("%s has its disk restored", id);
         incarnation++;
         binlog = picture.orElseThrow().binlog().copy();
         store = picture.orElseThrow().store().copy();
@@ -550,7 +550,7 @@ final class SimReplica {
     void flush() {
         if (life == Life.RUNNING) {
             forced = store.copy();
-            var done = new Input.StoreForced(forced.applied(), forced.term());
+            var done = new Input.StoreFlushed(forced.applied(), forced.term());
             later(world.random.nextLong(3 * Plan.MS), () -> tell(done));
         }
     }

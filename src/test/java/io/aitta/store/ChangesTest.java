@@ -88,14 +88,14 @@ class ChangesTest {
     }
 
     @Test
-    void anAnswerHoldsAboutTheBytesAskedForAndTellsWhereToGoOn() {
+    void anAnswerHoldsAtMostTheBytesAskedForOrOneEntryAndTellsWhereToGoOn() {
         for (int i = 1; i <= 10; i++) {
             apply(replica, set("a", new byte[1000]), set("b", "x"));
         }
         var first = replica.changes(0, KeySpan.ALL, 2500).orElseThrow();
-        assertThat(first.entries()).hasSize(3);
-        assertThat(first.lookedAtTo()).isEqualTo(3);
-        assertThat(replica.changes(3, KeySpan.ALL, 1).orElseThrow().entries()).hasSize(1);
+        assertThat(first.entries()).hasSize(2);
+        assertThat(first.lookedAtTo()).isEqualTo(2);
+        assertThat(replica.changes(2, KeySpan.ALL, 1).orElseThrow().entries()).hasSize(1);
         // Changes outside the span do not count towards the limit.
         assertThat(replica.changes(0, KeySpan.ofKey(utf8("b")), 2500)
                         .orElseThrow()

@@ -46,7 +46,7 @@ class ContentDigestTest {
     }
 
     private static ContentDigest.Content read(ReplicaStore replica, int atOnce) {
-        try (var snapshot = replica.snapshot()) {
+        try (var snapshot = replica.view()) {
             var digest = new ContentDigest();
             while (snapshot.readInto(digest, atOnce)) {
                 assertThat(digest.bytes()).isPositive();

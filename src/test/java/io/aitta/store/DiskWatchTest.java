@@ -27,7 +27,7 @@ class DiskWatchTest {
     @Test
     void of_a_disk_that_is_well_there_is_nothing_to_tell() {
         try (var store = open(dir.resolve("store"));
-                var watch = DiskWatch.start(store, List.of(dir), 0, 0, room -> {})) {
+                var watch = new DiskWatch(store, List.of(dir), 0, 0, room -> {})) {
             fill(store, 10);
             store.flush();
             assertThat(watch.trouble()).isEmpty();
@@ -38,7 +38,7 @@ class DiskWatchTest {
     @Test
     void too_little_room_is_told_with_how_much_is_left() {
         try (var store = open(dir.resolve("store"));
-                var watch = DiskWatch.start(store, List.of(dir), Long.MAX_VALUE, Long.MAX_VALUE, room -> {})) {
+                var watch = new DiskWatch(store, List.of(dir), Long.MAX_VALUE, Long.MAX_VALUE, room -> {})) {
             await("little room", () -> watch.trouble().isPresent());
             assertThat(watch.trouble().orElseThrow()).contains("the disk of " + dir + " is full", "bytes are left");
             assertThat(watch.needsReopening()).isFalse();
@@ -49,9 +49,23 @@ class DiskWatchTest {
     void whoListensIsToldHowMuchRoomThereIs() {
         var told = new ConcurrentLinkedQueue<DiskRoom>();
         try (var store = open(dir.resolve("store"));
-                var watch = DiskWatch.start(store, List.of(dir), 0, Long.MAX_VALUE, told::add)) {
+                var watch = new DiskWatch(store, List.of(dir), 0, Long.MAX_VALUE, told::add)) {
             await("little room", () -> told.contains(DiskRoom.LOW));
             assertThat(watch.trouble()).as("it can delete, so it is ready").isEmpty();
+        }
+    }
+
+    /** For example, the system may not allow another thread for the listener's work. */
+    @Test
+    void who_listens_is_told_again_after_it_has_failed() {
+        var told = new ConcurrentLinkedQueue<DiskRoom>();
+        try (var store = open(dir.resolve("store"));
+                var watch = new DiskWatch(store, List.of(dir), 0, 0, room -> {
+                    told.add(room);
+                    throw new OutOfMemoryError("unable to create native thread, as the test wants it");
+                })) {
+            await("the next check", () -> told.size() > 1);
+            assertThat(watch.trouble()).isEmpty();
         }
     }
 
@@ -61,7 +75,7 @@ class DiskWatchTest {
         Path there = dir.resolve("store");
         Path elsewhere = dir.resolve("elsewhere");
         var store = open(there);
-        try (var watch = DiskWatch.start(store, List.of(dir), 0, 0, room -> {})) {
+        try (var watch = new DiskWatch(store, List.of(dir), 0, 0, room -> {})) {
             fill(store, 10);
             Files.move(there, elsewhere);
             assertThatThrownBy(store::flush).isInstanceOf(StoreException.class);
@@ -71,7 +85,7 @@ class DiskWatchTest {
         }
         assertThatThrownBy(store::close).isInstanceOf(StoreException.class);
         try (var again = open(there);
-                var watch = DiskWatch.start(again, List.of(dir), 0, 0, room -> {})) {
+                var watch = new DiskWatch(again, List.of(dir), 0, 0, room -> {})) {
             fill(again, 10);
             again.flush();
             assertThat(watch.trouble()).isEmpty();
@@ -83,7 +97,7 @@ class DiskWatchTest {
         try (var small = SmallDisk.mount(dir.resolve("disk"), "6m")) {
             Path filler = small.path().resolve("filler");
             try (var store = open(small.path().resolve("store"));
-                    var watch = DiskWatch.start(store, List.of(small.path()), 0, 0, room -> {})) {
+                    var watch = new DiskWatch(store, List.of(small.path()), 0, 0, room -> {})) {
                 fill(store, 10);
                 store.flush();
                 small.fill(filler);

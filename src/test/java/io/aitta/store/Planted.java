@@ -14,7 +14,7 @@ public final class Planted {
     public static void value(ReplicaStore replica, String key, String other) {
         var typed = ByteString.copyFrom(new byte[] {RowKeys.VALUE}).concat(ByteString.copyFromUtf8(key));
         var rows = new ArrayList<SnapshotRow>();
-        try (var snapshot = replica.snapshot()) {
+        try (var snapshot = replica.view()) {
             for (SnapshotRow row : Rows.rowsIn(snapshot.next(null, Integer.MAX_VALUE))) {
                 rows.add(row.getKey().equals(typed) ? with(row, other) : row);
             }

@@ -258,7 +258,7 @@ class RocksStoreTest {
         var threads = new ArrayList<Thread>();
         for (int i = 0; i < 3; i++) {
             threads.add(new Thread(() -> {
-                try (var snapshot = replica.snapshot()) {
+                try (var snapshot = replica.view()) {
                     while (true) {
                         read(replica, "a");
                         replica.get(gets("a", "b"), 1);

@@ -68,7 +68,7 @@ class RowBytesTest {
         try (var store = open(directory)) {
             var replica = store.replica(new PartitionId("tab", 3, 4));
             replica.apply(1, 1, Batches.encode(1000, List.of(Operations.set(utf8("j"), utf8("w"), null))));
-            try (var snapshot = replica.snapshot()) {
+            try (var snapshot = replica.view()) {
                 var chunk = snapshot.next(null, 1000);
                 // version 1; two rows: value "j", "w" at version 1; changes of entry 1
                 assertThat(HexFormat.of().formatHex(chunk.rows()))

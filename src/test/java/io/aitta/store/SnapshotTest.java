@@ -14,8 +14,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.core.PartitionId;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -74,7 +77,7 @@ class SnapshotTest {
     @Test
     void aPictureDoesNotChangeWhileEntriesGoOnOrTheReplicaIsDropped() {
         var before = rows(from);
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             apply(from, set("key-1", "new"), delete("key-2"), set("more", "x"));
             store.flush();
             store.drop(FROM);
@@ -88,7 +91,7 @@ class SnapshotTest {
 
     @Test
     void theSameArgumentGivesTheSameChunkAgain() {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var first = snapshot.next(null, 300);
             var second = snapshot.next(first.lastRow(), 300);
             assertThat(snapshot.next(null, 300).rows()).isEqualTo(first.rows());
@@ -100,7 +103,7 @@ class SnapshotTest {
     @Test
     void aChunkHoldsAboutTheBytesAskedForAndAtLeastOneRow() {
         apply(from, set("large", new byte[100_000]));
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var tiny = chunks(snapshot, 1);
             assertThat(tiny).hasSize(3 + 51 + 51).allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk))
                     .hasSize(1));
@@ -109,8 +112,19 @@ class SnapshotTest {
     }
 
     @Test
+    void aRowThatIsLargerThanAChunkIsSentAlone() {
+        apply(from, set("large", new byte[100_000]));
+        try (var snapshot = from.view()) {
+            assertThat(chunks(snapshot, 10_000))
+                    .filteredOn(chunk -> chunk.rows().length > 10_500)
+                    .hasSize(2)
+                    .allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk)).hasSize(1));
+        }
+    }
+
+    @Test
     void theLastChunkSaysSoEvenWhenThereIsNothing() {
-        try (var snapshot = store.replica(new PartitionId("t", 1, 2)).snapshot()) {
+        try (var snapshot = store.replica(new PartitionId("t", 1, 2)).view()) {
             var only = snapshot.next(null, 1000);
             assertThat(only.isLast()).isTrue();
             assertThat(only.lastRow()).isNull();
@@ -124,7 +138,7 @@ class SnapshotTest {
 
     @Test
     void aDamagedChunkIsRefusedAndNothingIsWritten() {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var good = snapshot.next(null, 1 << 20);
             var staging = to.stage();
             var flipped = good.rows().clone();
@@ -144,7 +158,7 @@ class SnapshotTest {
 
     @Test
     void nothingStagedIsSeenBeforeItIsInstalled() {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var staging = to.stage();
             chunks(snapshot, 100).forEach(staging::write);
             assertThat(read(to, "key-1")).isEqualTo("stale");
@@ -158,7 +172,7 @@ class SnapshotTest {
 
     @Test
     void aNewStagingDiscardsAnOlder() {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var old = to.stage();
             old.write(snapshot.next(null, 1 << 20));
             var other = store.replica(new PartitionId("t", 1, 2));
@@ -167,7 +181,7 @@ class SnapshotTest {
             assertThatThrownBy(() -> old.install(snapshot.mark()))
                     .isInstanceOf(IllegalStateException.class)
                     .hasMessageContaining("t@1/1");
-            try (var pictureOfOther = other.snapshot()) {
+            try (var pictureOfOther = other.view()) {
                 staging.write(pictureOfOther.next(null, 1000));
                 staging.install(pictureOfOther.mark());
             }
@@ -175,9 +189,41 @@ class SnapshotTest {
         }
     }
 
+    /** The actor that fetched the old copy may still be writing a chunk when the next copy begins. */
+    @Test
+    void whatIsJustWrittenForAnOldStagingIsNotInTheNextOne() {
+        apply(
+                from,
+                IntStream.range(0, 5_000).mapToObj(i -> set("key-" + i, "x")).toArray(byte[][]::new));
+        var empty = store.replica(new PartitionId("t", 1, 2));
+        try (var snapshot = from.view();
+                var nothing = empty.view()) {
+            var large = snapshot.next(null, 1 << 24);
+            for (int i = 0; i < 40; i++) {
+                var old = to.stage();
+                var writing = CompletableFuture.runAsync(() -> old.write(large));
+                LockSupport.parkNanos(i * 200_000L);
+                var staging = to.stage();
+                writing.handle((done, isOver) -> null).join();
+                staging.write(nothing.next(null, 1));
+                staging.install(nothing.mark());
+                assertThat(rows(to)).isEmpty();
+            }
+        }
+    }
+
+    /** Otherwise the node that has the copy would remove it at its next start. */
+    @Test
+    void aCopyOfAReplicaThatIsBeingRemovedIsHereToStay() {
+        from.leave();
+        copy(from, to, 1000);
+        assertThat(to.mark().getAppliedIndex()).isEqualTo(50);
+        assertThat(to.mark().getLeaving()).isFalse();
+    }
+
     @Test
     void whatAnUnfinishedStagingLeftIsGoneAfterARestart() {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             to.stage().write(snapshot.next(null, 1 << 20));
         }
         restart();
@@ -190,7 +236,7 @@ class SnapshotTest {
 
     @Test
     void installingIsOneStepForAPowerCut(@TempDir Path copies) {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var staging = to.stage();
             chunks(snapshot, 100).forEach(staging::write);
             store.flush();
@@ -233,7 +279,7 @@ class SnapshotTest {
 
     @Test
     void aSnapshotOutlivesItsStoreWithoutHarm() {
-        var snapshot = from.snapshot();
+        var snapshot = from.view();
         store.close();
         assertThatThrownBy(() -> snapshot.next(null, 100)).isInstanceOf(StoreException.class);
         snapshot.close();

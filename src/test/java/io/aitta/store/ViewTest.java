@@ -140,6 +140,24 @@ class ViewTest {
         }
     }
 
+    /** The store reads a whole row to find its key. */
+    @Test
+    void aScanOfKeysEndsWhenItHasReadManyLargeValues() {
+        for (int i = 10; i < 50; i++) {
+            Writes.apply(replica, set("key-" + i, "x".repeat(500_000)));
+        }
+        try (var view = replica.view()) {
+            var page = view.scan(KeySpan.ALL, null, ALL_KEYS, 1000, 100_000, true, 1);
+            assertThat(page.rows()).hasSizeBetween(30, 35);
+            assertThat(view.scan(KeySpan.ALL, page.next(), ALL_KEYS, 1000, 100_000, true, 1)
+                            .rows())
+                    .hasSize(40 - page.rows().size());
+            var unwanted = view.scan(KeySpan.ALL, null, key -> false, 1000, 100_000, true, 1);
+            assertThat(unwanted.rows()).isEmpty();
+            assertThat(unwanted.next()).isEqualTo(page.next());
+        }
+    }
+
     @Test
     void aClosedViewIsRefusedAndAViewOutlivesItsStoreWithoutHarm() {
         var closed = replica.view();

@@ -104,7 +104,7 @@ final class Writes {
     /** All rows of a replica, as a snapshot shows them, in text. */
     static Map<String, String> rows(ReplicaStore replica) {
         var rows = new TreeMap<String, String>();
-        try (var snapshot = replica.snapshot()) {
+        try (var snapshot = replica.view()) {
             for (ReplicaStore.Chunk chunk : chunks(snapshot, 100)) {
                 Rows.rowsIn(chunk)
                         .forEach(row -> rows.put(
@@ -115,7 +115,7 @@ final class Writes {
         return rows;
     }
 
-    static List<ReplicaStore.Chunk> chunks(ReplicaStore.Snapshot snapshot, int maxBytes) {
+    static List<ReplicaStore.Chunk> chunks(ReplicaStore.View snapshot, int maxBytes) {
         var chunks = new ArrayList<ReplicaStore.Chunk>();
         byte[] after = null;
         do {
@@ -127,7 +127,7 @@ final class Writes {
 
     /** Replaces the content of a replica by a copy of another one. */
     static void copy(ReplicaStore from, ReplicaStore to, int chunkBytes) {
-        try (var snapshot = from.snapshot()) {
+        try (var snapshot = from.view()) {
             var staging = to.stage();
             chunks(snapshot, chunkBytes).forEach(staging::write);
             staging.install(snapshot.mark());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanPage;
 import io.aitta.client.VersionedValue;
@@ -175,7 +176,7 @@ class TransferPropertyTest {
         for (boolean again = false; ; again = true) {
             try (var in = Files.newInputStream(file)) {
                 var result = importer(target).run(in, format, again);
-                assertThat(result.whole()).isTrue();
+                assertThat(result.complete()).isTrue();
                 assertThat(result.failed()).isZero();
                 assertThat(result.rows()).isEqualTo(source.size());
                 break;
@@ -189,6 +190,23 @@ class TransferPropertyTest {
 
     private TableImport importer(TableImport.Writer writer) {
         return new TableImport(writer, false, Optional.of(TableImport.sidecarOf(file)), "t", failure -> {}, rows -> {});
+    }
+
+    @Example
+    void anInterruptEndsTheWaitingForAWriteAndTheImportCanGoOnLater() throws IOException {
+        byte[] text = "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2\"}\n".getBytes();
+        var hanging = importer(row -> row.key().toStringUtf8().equals("a")
+                ? CompletableFuture.completedFuture(true)
+                : new CompletableFuture<>());
+        Thread.currentThread().interrupt();
+        assertThatThrownBy(() -> hanging.run(new ByteArrayInputStream(text), RowFormat.JSONL, false))
+                .isInstanceOf(AittaException.OutcomeUnknown.class)
+                .hasMessageContaining("interrupted");
+
+        var target = new Target(new Random(), -1);
+        var result = importer(target).run(new ByteArrayInputStream(text), RowFormat.JSONL, true);
+        assertThat(result.rows()).isEqualTo(2);
+        assertThat(target.rows).containsOnlyKeys(ByteString.copyFromUtf8("b"));
     }
 
     @Example

@@ -115,7 +115,7 @@ final class BatchReads {
         return fieldsCount(key) > 0 ? new CountedFields(reader.fields(key)) : new HashDraft(null);
     }
 
-    /** The fields of a hash. Those that are read count. */
+    /** The fields of a hash. Counts the bytes that are read. */
     private final class CountedFields implements HashFields {
         private final HashFields fields;
 

@@ -33,7 +33,7 @@ public final class Batches {
 
     private Batches() {}
 
-    /** How many bytes a batch has at most beyond those of its operations. */
+    /** The maximum bytes of a batch in addition to its operations. */
     public static int overheadBytes(int operations) {
         return OVERHEAD_PER_BATCH + operations * OVERHEAD_PER_OPERATION;
     }
@@ -67,7 +67,7 @@ public final class Batches {
         return decoded;
     }
 
-    /** How many bytes of old values the operations of a batch may need. */
+    /** The maximum bytes of old values that the operations of a batch may need. */
     static long mostValueBytes(Batch batch) {
         return batch.getRecordVersion() < BOUNDS_READS ? Long.MAX_VALUE : Sizes.ENTRY_READS;
     }

@@ -63,9 +63,8 @@ final class Decimal {
 
     /** Empty if the number is too large. */
     static Optional<BigDecimal> rounded(BigDecimal number) {
-        // The number of digits before the point; negative if zeros follow the point. It is checked first, because a
-        // very large
-        // number would fill the memory when it is written out.
+        // The number of digits before the point; negative if zeros follow the point. It is checked first, because the
+        // digits of a very large number would fill the memory.
         long wholeDigits = (long) number.precision() - number.scale();
         if (number.signum() == 0 || wholeDigits < -FRACTION_DIGITS) {
             return Optional.of(BigDecimal.ZERO);

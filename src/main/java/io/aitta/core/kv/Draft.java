@@ -5,6 +5,7 @@ import com.google.protobuf.CodedOutputStream;
 import io.aitta.core.kv.KvReader.Expiring;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.HashField;
+import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -40,7 +41,7 @@ final class Draft {
     private List<Runnable> undo;
 
     private int changesAtBegin;
-    /** The size in bytes of the keys, values and fields in {@link #changes}. */
+    /** The size of {@link #changes} in bytes, as they are stored. */
     private long changedBytes;
 
     private long changedBytesAtBegin;
@@ -64,6 +65,11 @@ final class Draft {
     /** The version that a key gets if the current operation writes it. */
     long version() {
         return revision + 1;
+    }
+
+    /** The version of a key that was read; 0 if it is missing. */
+    long versionOf(ByteString key) {
+        return Conditions.versionOf(current(key));
     }
 
     /** Counts the operation as a write, even if it changes nothing. */
@@ -243,10 +249,7 @@ final class Draft {
     private void add(Change change) {
         wrote = true;
         changes.add(change);
-        changedBytes += change.getKey().size() + change.getValue().size();
-        for (HashField field : change.getFieldsList()) {
-            changedBytes += bytesOf(field);
-        }
+        changedBytes += CodedOutputStream.computeMessageSize(StoredChanges.CHANGES_FIELD_NUMBER, change);
     }
 
     /** The bytes that the change of a field takes up in an entry's changes, its length prefixes included. */
@@ -254,12 +257,12 @@ final class Draft {
         return CodedOutputStream.computeMessageSize(Change.FIELDS_FIELD_NUMBER, field);
     }
 
-    /** The bytes of all keys and values written so far. A key that is written twice counts twice. */
+    /** The bytes of all changes so far, as they are stored. A key that is written twice counts twice. */
     long changedBytes() {
         return changedBytes;
     }
 
-    /** The bytes of all keys and values written since {@link #begin()}. */
+    /** The bytes of all changes since {@link #begin()}. */
     long changedBytesSinceBegin() {
         return changedBytes - changedBytesAtBegin;
     }

@@ -3,6 +3,7 @@ package io.aitta.core.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.AppendOperation;
+import io.aitta.proto.record.v1.AppendOutcome;
 import io.aitta.proto.record.v1.ExpireOperation;
 import io.aitta.proto.record.v1.ExpireOutcome;
 import io.aitta.proto.record.v1.HashDeleteOperation;
@@ -65,8 +66,7 @@ final class KeyWrites {
         }
     }
 
-    /** Appends to a value, and returns its new length. */
-    long append(AppendOperation append) throws Refused {
+    AppendOutcome append(AppendOperation append) throws Refused {
         var current = draft.current(append.getKey());
         var old = valueOf(current).orElse(ByteString.EMPTY);
         long offset = append.hasOffset() ? append.getOffset() : old.size();
@@ -80,7 +80,10 @@ final class KeyWrites {
         }
         var value = written(old, append.getValue(), (int) offset);
         draft.put(append.getKey(), value, expiryOf(current, append.getTimeToLiveMillis()));
-        return value.size();
+        return AppendOutcome.newBuilder()
+                .setVersion(draft.version())
+                .setLength(value.size())
+                .build();
     }
 
     private static ByteString written(ByteString old, ByteString bytes, int offset) {
@@ -178,8 +181,7 @@ final class KeyWrites {
         } else if (expires != value.getExpiresAtMillis()) {
             draft.expire(expire.getKey(), value, expires);
         }
-        return outcome.setVersion(Conditions.versionOf(draft.current(expire.getKey())))
-                .build();
+        return outcome.setVersion(draft.versionOf(expire.getKey())).build();
     }
 
     HashSetOutcome setFields(HashSetOperation set) throws Refused {
@@ -202,7 +204,7 @@ final class KeyWrites {
         }
         return HashSetOutcome.newBuilder()
                 .setAdded(added)
-                .setVersion(Conditions.versionOf(draft.current(set.getKey())))
+                .setVersion(draft.versionOf(set.getKey()))
                 .build();
     }
 
@@ -229,7 +231,7 @@ final class KeyWrites {
         }
         return HashDeleteOutcome.newBuilder()
                 .setRemoved(removed.size())
-                .setVersion(Conditions.versionOf(draft.current(delete.getKey())))
+                .setVersion(draft.versionOf(delete.getKey()))
                 .build();
     }
 
@@ -247,8 +249,7 @@ final class KeyWrites {
                 draft.remove(move.getKey());
             }
         }
-        return outcome.setVersion(Conditions.versionOf(draft.current(move.getTo())))
-                .build();
+        return outcome.setVersion(draft.versionOf(move.getTo())).build();
     }
 
     private void copy(ByteString key, StoredValue value, ByteString to) throws Refused {

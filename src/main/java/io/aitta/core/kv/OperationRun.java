@@ -1,7 +1,6 @@
 package io.aitta.core.kv;
 
-import io.aitta.proto.record.v1.AppendOperation;
-import io.aitta.proto.record.v1.AppendOutcome;
+import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteOutcome;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
@@ -35,7 +34,7 @@ final class OperationRun {
                 case DELETE -> outcome.setDelete(delete(operation.getDelete()));
                 case TRANSACTION ->
                     outcome.setTransaction(new TransactionRun(draft, writes, this).run(operation.getTransaction()));
-                case APPEND -> outcome.setAppend(append(operation.getAppend()));
+                case APPEND -> outcome.setAppend(writes.append(operation.getAppend()));
                 case INCREMENT -> outcome.setIncrement(writes.increment(operation.getIncrement()));
                 case EXPIRE -> outcome.setExpire(writes.expire(operation.getExpire()));
                 case DELETE_RANGE -> outcome.setDeleteRange(deleteRange(operation.getDeleteRange()));
@@ -85,14 +84,6 @@ final class OperationRun {
         return outcome.build();
     }
 
-    private AppendOutcome append(AppendOperation append) throws Refused {
-        long length = writes.append(append);
-        return AppendOutcome.newBuilder()
-                .setVersion(draft.version())
-                .setLength(length)
-                .build();
-    }
-
     private DeleteRangeOutcome deleteRange(DeleteRangeOperation deleteRange) {
         var span = new KeySpan(deleteRange.getFrom(), deleteRange.getTo());
         if (span.isEmpty()) {
@@ -103,16 +94,18 @@ final class OperationRun {
     }
 
     private RemoveExpiredOutcome removeExpired(RemoveExpiredOperation removeExpired) {
-        int lookAt = Math.min(removeExpired.getLimit(), draft.due());
+        int mostLookedAt = Math.min(removeExpired.getLimit(), draft.due());
+        int lookedAt = 0;
         int removed = 0;
-        for (int i = 0; i < lookAt; i++) {
+        while (lookedAt < mostLookedAt && draft.changedBytes() <= Sizes.ENTRY_CHANGES) {
+            lookedAt++;
             if (draft.removeNextDue()) {
                 removed++;
             }
         }
         return RemoveExpiredOutcome.newBuilder()
                 .setRemoved(removed)
-                .setLookedAt(lookAt)
+                .setLookedAt(lookedAt)
                 .build();
     }
 

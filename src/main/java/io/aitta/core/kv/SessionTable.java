@@ -54,18 +54,25 @@ public final class SessionTable {
 
     /**
      * A session may exceed its own limits by the last outcomes that were admitted, and by the room for its first unacknowledged
-     * sequence: up to twice the number of outcomes, and two more outcomes of maximum size.
+     * sequence: the outcomes of one request, and two more outcomes of maximum size.
      *
      * @param sessions maximum number of sessions
      * @param outcomesPerSession maximum unacknowledged outcomes of one session
-     * @param outcomes maximum outcomes of all sessions, at least twice {@code outcomesPerSession}
+     * @param outcomesPerRequest maximum operations of one request, whose keys may all be in this partition
+     * @param outcomes maximum outcomes of all sessions, more than one session can have
      * @param bytesPerSession maximum bytes of the outcomes of one session. A session is one row of the store, which has to fit
      *     into one message between nodes (2 MiB)
      * @param bytes the same for all sessions together; more than one session can have
      */
-    record Limits(int sessions, int outcomesPerSession, int outcomes, long bytesPerSession, long bytes) {
+    record Limits(
+            int sessions,
+            int outcomesPerSession,
+            int outcomesPerRequest,
+            int outcomes,
+            long bytesPerSession,
+            long bytes) {
         /** About 15 MB of memory for each partition that reaches these limits. */
-        static final Limits DEFAULT = new Limits(1024, 4096, 32_768, 384 << 10, 8 << 20);
+        static final Limits DEFAULT = new Limits(1024, 4096, 10_000, 32_768, 384 << 10, 8 << 20);
     }
 
     private final Limits limits;
@@ -149,7 +156,7 @@ public final class SessionTable {
         var kept = session.keptAfter(stamp.getAcknowledgedBelow());
         boolean first = stamp.getSequence() == stamp.getAcknowledgedBelow();
         return first
-                ? kept.outcomes < 2 * limits.outcomesPerSession
+                ? kept.outcomes < limits.outcomesPerSession + limits.outcomesPerRequest
                         && kept.bytes < limits.bytesPerSession + LARGEST_OUTCOME_BYTES
                 : kept.outcomes < limits.outcomesPerSession && kept.bytes < limits.bytesPerSession;
     }
@@ -170,6 +177,7 @@ public final class SessionTable {
             var client = ByteString.copyFrom(stamp.getClientId().toByteArray());
             session = new Session(client, StoredSession.getDefaultInstance());
             sessions.put(client, session);
+            byUse.add(session);
         }
         use(session, stamp, timestampMillis);
         session.outcomes.put(
@@ -219,9 +227,12 @@ public final class SessionTable {
     }
 
     private void use(Session session, SessionStamp stamp, long timestampMillis) {
-        byUse.remove(session);
-        session.lastUsedMillis = timestampMillis;
-        byUse.add(session);
+        // All operations of a batch have the same timestamp.
+        if (session.lastUsedMillis != timestampMillis) {
+            byUse.remove(session);
+            session.lastUsedMillis = timestampMillis;
+            byUse.add(session);
+        }
         session.startedMillis = Math.max(session.startedMillis, stamp.getStartedMillis());
         var before = session.kept();
         session.acknowledge(stamp.getAcknowledgedBelow());
@@ -264,7 +275,7 @@ public final class SessionTable {
         long lastUsedMillis;
         long acknowledgedBelow;
         long startedMillis;
-        /** The bytes of all its outcomes. */
+        /** The size of the session's outcomes in bytes. */
         long bytes;
 
         Session(ByteString client, StoredSession row) {

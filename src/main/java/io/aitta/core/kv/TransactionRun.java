@@ -99,7 +99,7 @@ final class TransactionRun {
         switch (write.getKindCase()) {
             case SET -> writes.set(write.getSet());
             case DELETE -> writes.delete(key);
-            case APPEND -> result.setLength(writes.append(write.getAppend()));
+            case APPEND -> result.setLength(writes.append(write.getAppend()).getLength());
             case INCREMENT ->
                 result.setNumber(writes.increment(write.getIncrement()).getValue());
             case EXPIRE -> writes.expire(write.getExpire());
@@ -109,6 +109,6 @@ final class TransactionRun {
             }
             case KIND_NOT_SET -> throw new AssertionError("a write without a kind is refused before");
         }
-        return result.setVersion(Conditions.versionOf(draft.current(key))).build();
+        return result.setVersion(draft.versionOf(key)).build();
     }
 }

@@ -93,6 +93,17 @@ public final class Durable {
                         && !log.lastTerm().isNewerThan(lost.term()));
     }
 
+    /**
+     * Whether a full copy may end before this log begins. This happens if the disk was restored, or if the group was recovered by
+     * force with a shorter log than this one. The copy may then end in an earlier era too: the new primary may need this replica's
+     * acknowledgement for its first entry.
+     */
+    boolean mayGoBackTo(Term lastOfCopy) {
+        return voteLost.isPresent()
+                || log.baseTerm().isOfEarlierEraThan(lastOfCopy)
+                || log.lastTerm().isOfEarlierEraThan(term());
+    }
+
     private void install(BinlogEvent.SnapshotInstalled installed) {
         // The log of a restored disk is not trusted.
         boolean agrees = voteLost.isEmpty()
@@ -102,11 +113,8 @@ public final class Durable {
             checkpoint = LogIndex.max(checkpoint, installed.index());
             log.trimTo(installed.index());
         } else {
-            // After a forced recovery, the new era may have begun with a shorter log than this replica had.
             Invariant.check(
-                    !log.base().isAfter(installed.index())
-                            || log.baseTerm().isOfEarlierEraThan(installed.term())
-                            || voteLost.isPresent(),
+                    !log.base().isAfter(installed.index()) || mayGoBackTo(installed.term()),
                     "a snapshot of %s after the log began at %s",
                     installed.index(),
                     log.base());

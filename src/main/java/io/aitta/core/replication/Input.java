@@ -67,7 +67,7 @@ public sealed interface Input {
      *
      * @param term the term of the entry at that index; it shows whether a full copy has replaced the store since
      */
-    record StoreForced(LogIndex index, Term term) implements Input {}
+    record StoreFlushed(LogIndex index, Term term) implements Input {}
 
     /** One step of membership: never more than one voter comes or goes at a time. */
     sealed interface Change {

@@ -35,9 +35,9 @@ public final class Log {
     private LogIndex base = LogIndex.ZERO;
     private Term baseTerm = Term.ZERO;
     private Membership baseMembership = Membership.NONE;
-    /** slots.get(i) is the entry at base + 1 + i. */
+    /** The entries after the base, in order. The first one has the index base + 1. */
     private final ArrayList<Slot> slots = new ArrayList<>();
-    /** Changes above the base. */
+    /** The changes of membership after the base, by log index. */
     private final TreeMap<LogIndex, Membership> memberships = new TreeMap<>();
     /** Every entry after this one has its command; base <= evictedTo. */
     private LogIndex evictedTo = LogIndex.ZERO;
@@ -95,7 +95,7 @@ public final class Log {
         return index.equals(base) ? baseTerm : new Term(slot(index).term);
     }
 
-    /** Whether {@link #entry} can give it from memory. */
+    /** Whether the entry at {@code index} is in memory with its command. */
     public boolean isResident(LogIndex index) {
         return index.isAfter(evictedTo) && index.isAfter(base) && index.compareTo(lastIndex()) <= 0;
     }
@@ -113,7 +113,9 @@ public final class Log {
         return new Entry(index, new Term(slot.term), slot.command);
     }
 
-    /** From {@code from} on to at most {@code to}, as many as {@code maxBytes} hold, at least one. All must be resident. */
+    /**
+     * The entries from {@code from} to {@code to}: as many as fit into {@code maxBytes}, but at least one. All must be in memory.
+     */
     List<Entry> entries(LogIndex from, LogIndex to, int maxBytes) {
         var result = new ArrayList<Entry>();
         long bytes = 0;
@@ -220,7 +222,7 @@ public final class Log {
         evictedTo = LogIndex.max(evictedTo, base);
     }
 
-    /** Becomes empty with this base. */
+    /** Removes all entries and sets a new base. */
     void reset(LogIndex index, Term term, Membership membership) {
         slots.clear();
         memberships.clear();
@@ -232,8 +234,8 @@ public final class Log {
     }
 
     /**
-     * Restores the state that {@link #runs()} and {@link #memberships()} returned, without commands in memory. Only on
-     * a log just reset.
+     * Restores the state that {@link #runs()} and {@link #memberships()} returned, without commands in memory. Call
+     * this only after {@link #reset}.
      */
     void restore(List<Run> runs, Map<LogIndex, Membership> changes) {
         for (var run : runs) {

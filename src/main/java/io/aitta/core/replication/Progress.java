@@ -2,14 +2,14 @@ package io.aitta.core.replication;
 
 import io.aitta.core.NodeId;
 
-/** How far a peer has come, as its primary knows. */
+/** A peer's replication progress, as its primary knows it. */
 final class Progress {
     enum Mode {
-        /** Finds out up to where the logs agree, with one message at a time. */
+        /** The primary searches for the last entry on which the logs agree, with one message at a time. */
         PROBE,
-        /** The logs agree: many messages at a time. */
+        /** The logs agree, so several messages can be in flight. */
         REPLICATE,
-        /** The peer copies a whole store: nothing is sent but the offer, now and then. */
+        /** The peer fetches a full copy. The primary only repeats the offer now and then. */
         SNAPSHOT
     }
 
@@ -23,7 +23,7 @@ final class Progress {
     LogIndex next;
     /** The entry to continue with if messages were lost. */
     private LogIndex resumeAt;
-    /** Messages with entries that were not answered. */
+    /** The number of unanswered messages with entries. */
     int inFlight;
     /** Entries for this peer are being read from the binlog. */
     boolean reading;
@@ -32,11 +32,11 @@ final class Progress {
     /** The number of the copy that a peer with a restored disk has requested. It recognizes the answer by it. */
     long copyRequest;
     /** The time when the peer lost its data. Answers to earlier messages do not count. */
-    private long countsFrom = Primary.NO_ACK;
+    private long countsFrom = PrimaryRole.NO_ACK;
     /** The first entry that is kept for this peer while it copies and catches up; null if none is. */
     LogIndex holdFrom;
     /** The newest sending time that came back in an answer. */
-    long lastAckedSend = Primary.NO_ACK;
+    long lastAckedSend = PrimaryRole.NO_ACK;
 
     long retryAt = ReplicaCore.NEVER;
     int retries;
@@ -54,7 +54,7 @@ final class Progress {
     }
 
     /** The time to wait for an answer. It grows with each message without one. */
-    long patience(long retransmitNanos) {
+    long answerTimeout(long retransmitNanos) {
         return retransmitNanos << Math.min(retries, 4);
     }
 
@@ -65,7 +65,7 @@ final class Progress {
     }
 
     /** A message was sent that agrees up to {@code last} and names the commit index. */
-    void told(LogIndex commit, LogIndex last, long nowNanos) {
+    void commitIndexSent(LogIndex commit, LogIndex last, long nowNanos) {
         var told = LogIndex.min(commit, last);
         if (told.isAfter(commitSent)) {
             commitSent = told;
@@ -74,7 +74,7 @@ final class Progress {
     }
 
     /** Whether the peer has not been told yet that entries up to {@code commit} are committed. */
-    boolean isToBeTold(LogIndex commit) {
+    boolean needsCommitIndex(LogIndex commit) {
         return LogIndex.min(commit, match).isAfter(commitSent);
     }
 
@@ -145,7 +145,7 @@ final class Progress {
     }
 
     /** The peer has started again, and may not know any more what is committed. */
-    void introduced() {
+    void announced() {
         restart();
         commitKnown = LogIndex.ZERO;
         commitSent = LogIndex.ZERO;

@@ -37,7 +37,7 @@ public final class ReplicaCore {
     private Optional<NodeId> knownPrimary = Optional.empty();
     /**
      * The index up to which entries were handed out for applying; never after the end of the log. It only decreases with a full
-     * copy that is installed because this replica has {@link #strayed} or its disk was restored.
+     * copy that is installed because this replica has {@link #diverged} or its disk was restored.
      */
     private LogIndex commit = LogIndex.ZERO;
     /** The commit index that a primary has reported. The entries up to it are applied as soon as they are durable here. */
@@ -47,28 +47,28 @@ public final class ReplicaCore {
     /** The time at which this replica starts an election, unless it hears of a primary before. */
     private long electionAt = NEVER;
 
-    private int fruitlessElections;
+    private int failedElections;
     private final Set<NodeId> votes = new HashSet<>();
     /** The newest committed entry that another voter has reported in its answer to a pre-vote. */
-    private Term toldTerm = Term.ZERO;
+    private Term reportedCommitTerm = Term.ZERO;
 
-    private LogIndex toldCommitted = LogIndex.ZERO;
+    private LogIndex reportedCommitIndex = LogIndex.ZERO;
     /** Reachable voters that have not answered the pre-vote yet. */
-    private final Set<NodeId> silent = new HashSet<>();
+    private final Set<NodeId> awaitedVoters = new HashSet<>();
     /** Not null if and only if the role is PRIMARY. */
-    private Primary primary;
+    private PrimaryRole primary;
 
     private boolean persisting;
     /**
      * This replica has a committed entry that a primary of a later era lacks, because the group was recovered by force without
      * this replica. Its data cannot be trusted until a full copy has replaced it.
      */
-    private boolean strayed;
+    private boolean diverged;
     /**
      * The minimum index of a full copy that a replica without data may install. An older copy may lack entries that were
      * committed before the primary knew that this replica has no data. Present only once the primary knows this.
      */
-    private Optional<LogIndex> leastCopy = Optional.empty();
+    private Optional<LogIndex> minCopyIndex = Optional.empty();
     /**
      * The random number of the request for a full copy after the disk was restored; 0 if there is no such request. An offer with
      * another number may be older than the request.
@@ -94,17 +94,18 @@ public final class ReplicaCore {
     public Step start(long nowNanos, LogIndex applied, Term appliedTerm, Membership appliedMembership) {
         var step = new Step();
         var log = durable.log();
+        // Only a restored disk gets copies without a membership. Otherwise, a store without one is empty.
+        boolean isCopy = durable.voteLost().isPresent() || !appliedMembership.equals(Membership.NONE);
         Invariant.check(
-                applied.compareTo(log.base()) >= 0
-                        || log.baseTerm().isOfEarlierEraThan(appliedTerm)
-                        || durable.voteLost().isPresent(),
+                applied.compareTo(log.base()) >= 0 || isCopy && durable.mayGoBackTo(appliedTerm),
                 "the store has applied up to %s, but the binlog begins after %s: the store's data was lost",
                 applied,
                 log.base());
         var membership = durable.membership();
         if (!log.covers(applied) || !log.termAt(applied).equals(appliedTerm)) {
-            install(applied, appliedTerm, appliedMembership, step, nowNanos);
-            membership = appliedMembership;
+            // An empty copy does not say who belongs to the group.
+            membership = applied.equals(LogIndex.ZERO) ? log.baseMembership() : appliedMembership;
+            install(applied, appliedTerm, membership, step, nowNanos);
         }
         commit = applied;
         announcedCommit = applied;
@@ -161,8 +162,8 @@ public final class ReplicaCore {
             recover(recover.survivors(), step, nowNanos);
         } else if (input instanceof Input.SnapshotReady ready) {
             snapshotReady(ready, step, nowNanos);
-        } else if (input instanceof Input.StoreForced forced) {
-            storeForced(forced, step);
+        } else if (input instanceof Input.StoreFlushed flushed) {
+            storeFlushed(flushed, step);
         }
         persisting = !step.events().isEmpty();
         return step;
@@ -205,7 +206,7 @@ public final class ReplicaCore {
     public Status status(long nowNanos) {
         boolean isPrimary = primary != null;
         return new Status(
-                durable.voteLost().isPresent() ? Status.Role.PUT_BACK : role,
+                durable.voteLost().isPresent() ? Status.Role.DISK_RESTORED : role,
                 durable.term(),
                 knownPrimary,
                 isServing(),
@@ -220,7 +221,7 @@ public final class ReplicaCore {
 
     /** The state of the group; empty unless this replica is its primary. */
     public Optional<GroupStatus> group() {
-        return Optional.ofNullable(primary).map(Primary::group);
+        return Optional.ofNullable(primary).map(PrimaryRole::group);
     }
 
     /** The number of entries that a peer lacks; empty if this replica is not the primary, or does not know. */
@@ -239,7 +240,7 @@ public final class ReplicaCore {
         if (message instanceof PeerMessage.Append append) {
             onAppend(from, append, step, now);
         } else if (message instanceof PeerMessage.AppendReply reply) {
-            if (!stepUpIfNewer(reply.term(), step, now) && isOfMyTerm(reply)) {
+            if (!enterIfNewer(reply.term(), step, now) && isOfMyTerm(reply)) {
                 primary.onReply(from, reply, step, now);
             }
         } else if (message instanceof PeerMessage.PreVote preVote) {
@@ -265,18 +266,18 @@ public final class ReplicaCore {
 
     private void onAppend(NodeId from, PeerMessage.Append append, Step step, long now) {
         boolean lacksAcknowledged =
-                rules.isPutBack(durable.term(), durable.log().lastIndex(), append.term(), append.acknowledged());
+                rules.isDiskRestored(durable.term(), durable.log().lastIndex(), append.term(), append.acknowledged());
         if (!followSender(from, append.term(), append.leaseNanos(), step, now)) {
             return;
         }
-        if (lacksAcknowledged && !needsWholeCopy()) {
+        if (lacksAcknowledged && !needsFullCopy()) {
             var lost = new BinlogEvent.VoteLost(from, append.term(), append.acknowledged(), false);
             step.events().add(lost);
             askForCopy(lost, step);
             reject(from, append, LogIndex.ZERO, step);
             return;
         }
-        if (needsWholeCopy()) {
+        if (needsFullCopy()) {
             reject(from, append, LogIndex.ZERO, step);
             return;
         }
@@ -294,7 +295,7 @@ public final class ReplicaCore {
         }
         if (fresh < entries.size()) {
             if (!entries.get(fresh).index().isAfter(commit)) {
-                stray(append.term());
+                markDiverged(append.term());
                 reject(from, append, LogIndex.ZERO, step);
                 return;
             }
@@ -333,7 +334,7 @@ public final class ReplicaCore {
         if (previous.isAfter(commit)) {
             return Optional.of(startOfTerm(previous));
         }
-        stray(append.term());
+        markDiverged(append.term());
         return Optional.of(LogIndex.ZERO);
     }
 
@@ -341,9 +342,9 @@ public final class ReplicaCore {
         return !durable.log().termAt(index).isOfEarlierEraThan(term);
     }
 
-    private void stray(Term term) {
+    private void markDiverged(Term term) {
         Invariant.check(!isOfThisEra(commit, term), "a primary of term %s would cut committed %s", term, commit);
-        strayed = true;
+        diverged = true;
     }
 
     /**
@@ -355,20 +356,20 @@ public final class ReplicaCore {
         if (durable.term().isNewerThan(term)) {
             // The sending time is not returned. If the sender became primary again in our term, it could take this
             // reply for a lease, even with a time from another process's clock.
-            step.sendLate(from, new PeerMessage.AppendReply(durable.term(), Primary.NO_ACK, false, LogIndex.ZERO));
+            step.sendLate(from, new PeerMessage.AppendReply(durable.term(), PrimaryRole.NO_ACK, false, LogIndex.ZERO));
             return false;
         }
         boolean isNew = term.isNewerThan(durable.term());
         Invariant.check(isNew || primary == null, "%s and %s are both primary in term %s", self, from, term);
         if (isNew) {
-            leastCopy = Optional.empty();
+            minCopyIndex = Optional.empty();
         }
         if (isNew || durable.votedFor().isEmpty() || durable.ballot().leaseNanos() != leaseNanos) {
             var vote = isNew ? Optional.of(from) : durable.votedFor().or(() -> Optional.of(from));
             step.events().add(new BinlogEvent.BallotCast(term, vote, leaseNanos));
         }
         becomeFollower(Optional.of(from));
-        fruitlessElections = 0;
+        failedElections = 0;
         long promised = rules.promisedNanos(leaseNanos, config.leaseNanos());
         promiseUntil = Math.max(promiseUntil, now + promised + config.driftNanos());
         if (unreachable.contains(from)) {
@@ -388,18 +389,18 @@ public final class ReplicaCore {
                 && durable.log().base().equals(LogIndex.ZERO);
     }
 
-    private boolean needsWholeCopy() {
-        return isBlank() || strayed || isPutBack();
+    private boolean needsFullCopy() {
+        return isBlank() || diverged || isDiskRestored();
     }
 
     /** Whether the disk was restored to an earlier state and no copy has replaced its data yet. */
-    private boolean isPutBack() {
+    private boolean isDiskRestored() {
         return durable.voteLost().filter(lost -> !lost.copied()).isPresent();
     }
 
     private void askForCopy(BinlogEvent.VoteLost lost, Step step) {
         copyRequest = 1 + jitter.below(Long.MAX_VALUE - 1);
-        leastCopy = Optional.empty();
+        minCopyIndex = Optional.empty();
         step.effects().add(new Effect.VoteLost(durable.log().lastIndex(), lost.acknowledged()));
     }
 
@@ -460,7 +461,7 @@ public final class ReplicaCore {
         }
         boolean granted = preVote.term().compareTo(durable.term()) >= 0
                 && primary == null
-                && !isPrimaryThere()
+                && !isPrimaryReachable()
                 && mayVoteFor(from, preVote.lastTerm(), preVote.lastIndex())
                 && rules.mayLead(preVote.term(), preVote.lastTerm())
                 && !rules.promiseBinds(promiseUntil, now)
@@ -469,26 +470,26 @@ public final class ReplicaCore {
                 durable.term(), granted, durable.log().termAt(commit), commit);
         step.sendLate(from, reply);
         if (primary != null) {
-            primary.introduceTo(from, step, now);
+            primary.announceTo(from, step, now);
         }
     }
 
     private void onPreVoteReply(NodeId from, PeerMessage.PreVoteReply reply, Step step, long now) {
-        if (stepUpIfNewer(reply.term(), step, now) || role != Status.Role.PRE_CANDIDATE) {
+        if (enterIfNewer(reply.term(), step, now) || role != Status.Role.PRE_CANDIDATE) {
             return;
         }
-        if (!rules.mayHold(toldTerm, toldCommitted, reply.committedTerm(), reply.committed())) {
-            toldTerm = reply.committedTerm();
-            toldCommitted = reply.committed();
+        if (!rules.mayHold(reportedCommitTerm, reportedCommitIndex, reply.committedTerm(), reply.committed())) {
+            reportedCommitTerm = reply.committedTerm();
+            reportedCommitIndex = reply.committed();
         }
-        silent.remove(from);
+        awaitedVoters.remove(from);
         if (reply.granted()) {
             votes.add(from);
         }
         // A voter that has not answered yet may know of more committed entries, unless the group has just been founded.
         boolean isNew = durable.log().lastIndex().equals(LogIndex.ZERO);
-        if (mayStand() && (silent.isEmpty() || isNew)) {
-            standForElection(false, step);
+        if (mayStartElection() && (awaitedVoters.isEmpty() || isNew)) {
+            startElection(false, step);
         }
     }
 
@@ -496,11 +497,11 @@ public final class ReplicaCore {
      * Whether this replica may stand for election. If its disk was restored to an earlier state, it may not, but it still asks
      * for pre-votes: if it was the primary, the others must learn that it is not any more.
      */
-    private boolean mayStand() {
+    private boolean mayStartElection() {
         var log = durable.log();
         return hasMajority()
                 && durable.voteLost().isEmpty()
-                && rules.mayHold(log.lastTerm(), log.lastIndex(), toldTerm, toldCommitted);
+                && rules.mayHold(log.lastTerm(), log.lastIndex(), reportedCommitTerm, reportedCommitIndex);
     }
 
     /**
@@ -514,7 +515,7 @@ public final class ReplicaCore {
                                 && !lost.acknowledged().isAfter(lastIndex))
                 .orElse(true);
         return lacksNothing
-                && rules.mayHold(lastTerm, lastIndex, toldTerm, toldCommitted)
+                && rules.mayHold(lastTerm, lastIndex, reportedCommitTerm, reportedCommitIndex)
                 && rules.mayVote(durable.membership());
     }
 
@@ -548,7 +549,7 @@ public final class ReplicaCore {
     }
 
     private void onVoteReply(NodeId from, PeerMessage.VoteReply reply, Step step, long now) {
-        if (stepUpIfNewer(reply.term(), step, now)) {
+        if (enterIfNewer(reply.term(), step, now)) {
             return;
         }
         if (role == Status.Role.CANDIDATE && reply.granted() && reply.term().equals(durable.term())) {
@@ -566,7 +567,7 @@ public final class ReplicaCore {
         if (fromPrimary && isAble && role == Status.Role.FOLLOWER) {
             promiseUntil = Long.MIN_VALUE;
             electionAt = now + config.electionRetryNanos() + jitter.below(config.electionRetryNanos());
-            standForElection(true, step);
+            startElection(true, step);
         }
     }
 
@@ -579,7 +580,7 @@ public final class ReplicaCore {
     }
 
     /** Enters a newer term that a peer's answer shows, without voting in it. */
-    private boolean stepUpIfNewer(Term term, Step step, long now) {
+    private boolean enterIfNewer(Term term, Step step, long now) {
         if (!term.isNewerThan(durable.term())) {
             return false;
         }
@@ -605,44 +606,44 @@ public final class ReplicaCore {
         }
         if (primary == null && now >= electionAt) {
             var membership = durable.membership();
-            if (isPrimaryThere()
+            if (isPrimaryReachable()
                     || !membership.isVoter(self)
                     || !rules.mayLead(durable.term(), durable.log().lastTerm())
                     || reachableVoters(membership) < rules.quorum(membership)) {
                 electionAt = NEVER;
             } else if (rules.promiseBinds(promiseUntil, now)) {
                 electionAt = promiseUntil;
-            } else if (role == Status.Role.PRE_CANDIDATE && mayStand()) {
+            } else if (role == Status.Role.PRE_CANDIDATE && mayStartElection()) {
                 // The other voters had enough time to answer.
                 electionAt = now + config.electionRetryNanos() + jitter.below(config.electionRetryNanos());
-                standForElection(false, step);
+                startElection(false, step);
             } else {
-                askForVotes(step, now);
+                startPreVote(step, now);
             }
         }
     }
 
-    private void askForVotes(Step step, long now) {
+    private void startPreVote(Step step, long now) {
         role = Status.Role.PRE_CANDIDATE;
         votes.clear();
         votes.add(self);
-        long pause = config.electionRetryNanos() << Math.min(fruitlessElections, 3);
-        fruitlessElections++;
+        long pause = config.electionRetryNanos() << Math.min(failedElections, 3);
+        failedElections++;
         electionAt = now + pause + jitter.below(pause);
         var membership = durable.membership();
-        if (rules.quorum(membership) == 1 && mayStand()) {
+        if (rules.quorum(membership) == 1 && mayStartElection()) {
             winAlone(step, now);
             return;
         }
-        silent.clear();
+        awaitedVoters.clear();
         membership.voters().stream()
                 .filter(voter -> !voter.equals(self) && !unreachable.contains(voter))
-                .forEach(silent::add);
+                .forEach(awaitedVoters::add);
         var log = durable.log();
         sendToVoters(new PeerMessage.PreVote(durable.term(), log.lastIndex(), log.lastTerm()), step.early());
     }
 
-    private void standForElection(boolean transfer, Step step) {
+    private void startElection(boolean transfer, Step step) {
         role = Status.Role.CANDIDATE;
         knownPrimary = Optional.empty();
         votes.clear();
@@ -665,9 +666,9 @@ public final class ReplicaCore {
         role = Status.Role.PRIMARY;
         knownPrimary = Optional.of(self);
         electionAt = NEVER;
-        fruitlessElections = 0;
+        failedElections = 0;
         votes.clear();
-        primary = new Primary(this, term);
+        primary = new PrimaryRole(this, term);
         primary.begin(out, step, now);
     }
 
@@ -699,7 +700,7 @@ public final class ReplicaCore {
         return knownPrimary.equals(Optional.of(node));
     }
 
-    private boolean isPrimaryThere() {
+    private boolean isPrimaryReachable() {
         return knownPrimary.isPresent() && !unreachable.contains(knownPrimary.get());
     }
 
@@ -717,9 +718,13 @@ public final class ReplicaCore {
     }
 
     int reachableVoters(Membership membership) {
-        return (int) membership.voters().stream()
-                .filter(voter -> !unreachable.contains(voter))
-                .count();
+        int reachable = membership.voters().size();
+        for (var node : unreachable) {
+            if (membership.isVoter(node)) {
+                reachable--;
+            }
+        }
+        return reachable;
     }
 
     // ---- inputs from the actor ----------------------------------------------------------------------------------
@@ -746,8 +751,8 @@ public final class ReplicaCore {
     private void peerReachable(NodeId peer, Step step, long now) {
         unreachable.remove(peer);
         if (primary != null) {
-            primary.introduceTo(peer, step, now);
-        } else if (!isPrimaryThere() && electionAt == NEVER) {
+            primary.announceTo(peer, step, now);
+        } else if (!isPrimaryReachable() && electionAt == NEVER) {
             scheduleElection(now);
         }
     }
@@ -798,12 +803,12 @@ public final class ReplicaCore {
     private void onSnapshotOffer(NodeId from, PeerMessage.SnapshotOffer offer, Step step, long now) {
         if (followSender(from, offer.term(), offer.leaseNanos(), step, now)) {
             // If our commit index is from an earlier era, the logs may or may not agree up to it.
-            strayed |= !isOfThisEra(commit, offer.term());
-            boolean agrees = !needsWholeCopy();
+            diverged |= !isOfThisEra(commit, offer.term());
+            boolean agrees = !needsFullCopy();
             boolean isAnswer = agrees || offer.copyRequest() == copyRequest;
-            if ((isBlank() || isPutBack()) && isAnswer && leastCopy.isEmpty()) {
-                leastCopy = Optional.of(offer.index());
-                if (isPutBack()) {
+            if ((isBlank() || isDiskRestored()) && isAnswer && minCopyIndex.isEmpty()) {
+                minCopyIndex = Optional.of(offer.index());
+                if (isDiskRestored()) {
                     step.events().add(new BinlogEvent.VoteLost(from, offer.term(), offer.index(), false));
                 }
             }
@@ -818,18 +823,22 @@ public final class ReplicaCore {
     }
 
     private void snapshotReady(Input.SnapshotReady ready, Step step, long now) {
-        // A strayed replica has acknowledged nothing in this era, so any copy is new enough.
-        boolean goesOn = strayed || isPutBack() || ready.index().isAfter(commit);
-        boolean goesFarEnough = isPutBack()
-                ? leastCopy.isPresent()
+        // A diverged replica has acknowledged nothing in this era, so any copy is new enough. For others, a copy that
+        // goes further but ends in an earlier term has entries that a forced recovery has given up.
+        boolean goesOn = diverged
+                || isDiskRestored()
+                || ready.index().isAfter(commit)
+                        && !durable.log().termAt(commit).isNewerThan(ready.term());
+        boolean goesFarEnough = isDiskRestored()
+                ? minCopyIndex.isPresent()
                 : !isBlank()
-                        || leastCopy
+                        || minCopyIndex
                                 .filter(least -> !least.isAfter(ready.index()))
                                 .isPresent();
         // A copy without a membership comes from a store of an old release. A replica that installed it could neither
         // vote nor stand for election. An exception is a restored disk with an empty copy: the primary may have applied
         // nothing yet, and needs our acknowledgements to continue.
-        boolean isEmpty = isPutBack() && ready.index().equals(LogIndex.ZERO);
+        boolean isEmpty = isDiskRestored() && ready.index().equals(LogIndex.ZERO);
         var group = isEmpty ? durable.log().baseMembership() : ready.membership();
         boolean tellsGroup = !group.equals(Membership.NONE);
         if (!goesOn || !goesFarEnough || !tellsGroup) {
@@ -839,13 +848,13 @@ public final class ReplicaCore {
         step.before().add(new Effect.InstallSnapshot(ready.index()));
         install(ready.index(), ready.term(), group, step, now);
         commit = ready.index();
-        announcedCommit = strayed || isPutBack() ? commit : LogIndex.max(announcedCommit, commit);
-        strayed = false;
-        leastCopy = Optional.empty();
+        announcedCommit = diverged || isDiskRestored() ? commit : LogIndex.max(announcedCommit, commit);
+        diverged = false;
+        minCopyIndex = Optional.empty();
         copyRequest = 0;
         if (primary == null) {
             knownPrimary.ifPresent(node -> step.sendLate(
-                    node, new PeerMessage.AppendReply(durable.term(), Primary.NO_ACK, true, ready.index())));
+                    node, new PeerMessage.AppendReply(durable.term(), PrimaryRole.NO_ACK, true, ready.index())));
         }
     }
 
@@ -862,12 +871,12 @@ public final class ReplicaCore {
         step.events().add(new BinlogEvent.SnapshotInstalled(index, term, membership));
     }
 
-    private void storeForced(Input.StoreForced forced, Step step) {
-        var index = forced.index();
+    private void storeFlushed(Input.StoreFlushed flushed, Step step) {
+        var index = flushed.index();
         if (index.isAfter(durable.checkpoint())
                 && !index.isAfter(commit)
                 && durable.log().covers(index)
-                && durable.log().termAt(index).equals(forced.term())) {
+                && durable.log().termAt(index).equals(flushed.term())) {
             var log = durable.log();
             var keepFrom = log.keepFrom(index, config.keepBytes());
             var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom();

@@ -54,7 +54,7 @@ public class Rules {
      * log has, or names a term that it does not know. Such a replica could help to elect a primary that lacks acknowledged
      * entries.
      */
-    protected boolean isPutBack(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
+    protected boolean isDiskRestored(Term ownTerm, LogIndex last, Term term, LogIndex acknowledged) {
         return acknowledged.isAfter(LogIndex.ZERO) && (term.isNewerThan(ownTerm) || acknowledged.isAfter(last));
     }
 

@@ -33,11 +33,11 @@ public record Status(
         CANDIDATE,
         PRIMARY,
         /** The disk was restored to an earlier state. The replica gives no vote until it has installed a full copy. */
-        PUT_BACK
+        DISK_RESTORED
     }
 
     /** Returns a copy of this status that allows no strong reads. */
-    public Status withoutRights() {
+    public Status withoutLease() {
         return new Status(
                 role,
                 term,

@@ -8,7 +8,7 @@ package io.aitta.core.replication;
  */
 public record Term(long value) implements Comparable<Term> {
     public static final Term ZERO = new Term(0);
-    /** More than a group ever sees. */
+    /** The number of terms in an era, which is more than a group ever needs. */
     private static final long TERMS_OF_AN_ERA = 1_000_000_000;
 
     public Term {

@@ -4,6 +4,7 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /**
  * A change of one partition's replicas that is in progress: it adds a replica, removes one, or replaces one by another. A
@@ -18,6 +19,8 @@ import java.util.Optional;
  * @param role the final role of the new replica; meaningless if {@code to} is empty
  * @param cancelling whether it is being cancelled: {@code to} is removed, and {@code from} stays
  * @param begunMillis wall-clock time of the orchestrator that began it, in milliseconds since 1970
+ * @param replicasBefore {@link PartitionInfo#replicasWanted} before the order for this move changed it; restored if the move is
+ *     cancelled or fails. Empty: there is nothing to restore
  */
 public record Move(
         long id,
@@ -27,7 +30,8 @@ public record Move(
         ReplicaInfo.Role role,
         Cause cause,
         boolean cancelling,
-        long begunMillis) {
+        long begunMillis,
+        OptionalInt replicasBefore) {
     /** The cause of a move. The most urgent one is first. */
     public enum Cause {
         /** A replica was lost with its node. */
@@ -52,8 +56,25 @@ public record Move(
         }
     }
 
+    /** A move that leaves the wanted number of replicas as it is. */
+    public Move(
+            long id,
+            PartitionId partition,
+            Optional<NodeId> to,
+            Optional<NodeId> from,
+            ReplicaInfo.Role role,
+            Cause cause,
+            boolean cancelling,
+            long begunMillis) {
+        this(id, partition, to, from, role, cause, cancelling, begunMillis, OptionalInt.empty());
+    }
+
     public Move cancelled() {
-        return new Move(id, partition, to, from, role, cause, true, begunMillis);
+        return new Move(id, partition, to, from, role, cause, true, begunMillis, replicasBefore);
+    }
+
+    public Move withReplicasBefore(OptionalInt before) {
+        return new Move(id, partition, to, from, role, cause, cancelling, begunMillis, before);
     }
 
     /**
@@ -77,6 +98,13 @@ public record Move(
                     before.replicas().stream().map(ReplicaInfo::node).toList();
             after = after.withOrder(to.get(), Math.min(order.indexOf(from.get()), order.indexOf(to.get())));
         }
-        return after;
+        boolean isOfLearner = to.isPresent()
+                ? role == ReplicaInfo.Role.LEARNER
+                : from.filter(before.learners()::contains).isPresent();
+        if (isOfLearner && cause == Cause.ORDERED) {
+            return after.withKeepsLearners(true);
+        }
+        // The table's numbers count again, so that the planner can replace the learner that was removed.
+        return isOfLearner && to.isEmpty() ? after.withKeepsLearners(false) : after;
     }
 }

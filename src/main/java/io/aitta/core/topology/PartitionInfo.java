@@ -20,6 +20,7 @@ import java.util.Set;
  *     data ignores primaries of earlier terms. 0: none was reported
  * @param replicasWanted number of voters, if an administrator has added or removed one; 0: as many as the table wants
  * @param recovering whether it was recovered by force, and its survivors do not know yet that they are the whole group
+ * @param keepsLearners whether an administrator has chosen its learners. It then keeps them, whatever numbers its table wants
  */
 public record PartitionInfo(
         PartitionId id,
@@ -28,7 +29,8 @@ public record PartitionInfo(
         Optional<Primary> primary,
         Term term,
         int replicasWanted,
-        boolean recovering) {
+        boolean recovering,
+        boolean keepsLearners) {
     public PartitionInfo {
         if (primary.isPresent() && primary.get().term().isNewerThan(term)) {
             throw new IllegalArgumentException("partition " + id + " of " + primary.get() + " with term " + term);
@@ -53,7 +55,15 @@ public record PartitionInfo(
             List<NodeId> founders,
             Optional<Primary> primary,
             int replicasWanted) {
-        this(id, replicas, founders, primary, primary.map(Primary::term).orElse(Term.ZERO), replicasWanted, false);
+        this(
+                id,
+                replicas,
+                founders,
+                primary,
+                primary.map(Primary::term).orElse(Term.ZERO),
+                replicasWanted,
+                false,
+                false);
     }
 
     /** A new partition without a primary. */
@@ -85,22 +95,33 @@ public record PartitionInfo(
     /** @param reported has a newer term than all earlier reports */
     public PartitionInfo withPrimary(Primary reported) {
         return new PartitionInfo(
-                id, replicas, founders, Optional.of(reported), reported.term(), replicasWanted, recovering);
+                id,
+                replicas,
+                founders,
+                Optional.of(reported),
+                reported.term(),
+                replicasWanted,
+                recovering,
+                keepsLearners);
     }
 
     public PartitionInfo withReplicasWanted(int wanted) {
-        return new PartitionInfo(id, replicas, founders, primary, term, wanted, recovering);
+        return new PartitionInfo(id, replicas, founders, primary, term, wanted, recovering, keepsLearners);
+    }
+
+    public PartitionInfo withKeepsLearners(boolean keeps) {
+        return new PartitionInfo(id, replicas, founders, primary, term, replicasWanted, recovering, keeps);
     }
 
     public PartitionInfo withRecovering(boolean recovering) {
-        return new PartitionInfo(id, replicas, founders, primary, term, replicasWanted, recovering);
+        return new PartitionInfo(id, replicas, founders, primary, term, replicasWanted, recovering, keepsLearners);
     }
 
     /** With one more replica, the last in the order. */
     public PartitionInfo with(ReplicaInfo added) {
         var more = new ArrayList<>(replicas);
         more.add(added);
-        return new PartitionInfo(id, more, founders, primary, term, replicasWanted, recovering);
+        return new PartitionInfo(id, more, founders, primary, term, replicasWanted, recovering, keepsLearners);
     }
 
     /** With another role for the replica on {@code promoted.node()}, which keeps its place in the order. */
@@ -108,7 +129,7 @@ public record PartitionInfo(
         var changed = replicas.stream()
                 .map(replica -> replica.node().equals(promoted.node()) ? promoted : replica)
                 .toList();
-        return new PartitionInfo(id, changed, founders, primary, term, replicasWanted, recovering);
+        return new PartitionInfo(id, changed, founders, primary, term, replicasWanted, recovering, keepsLearners);
     }
 
     /** Without the replica on {@code gone}. If that was a founder, the partition cannot be founded again. */
@@ -118,7 +139,7 @@ public record PartitionInfo(
                 .toList();
         List<NodeId> founding = founders.contains(gone) ? List.of() : founders;
         var reported = primary.filter(one -> !one.node().equals(gone));
-        return new PartitionInfo(id, fewer, founding, reported, term, replicasWanted, recovering);
+        return new PartitionInfo(id, fewer, founding, reported, term, replicasWanted, recovering, keepsLearners);
     }
 
     /**
@@ -132,7 +153,7 @@ public record PartitionInfo(
                 .map(ReplicaInfo::voter)
                 .toList();
         var reported = primary.filter(one -> survivors.contains(one.node()));
-        return new PartitionInfo(id, left, List.of(), reported, term, replicasWanted, true);
+        return new PartitionInfo(id, left, List.of(), reported, term, replicasWanted, true, false);
     }
 
     /** With the replica on {@code node} at {@code position} in the order, counted from 0. */
@@ -141,7 +162,7 @@ public record PartitionInfo(
         var others = new ArrayList<>(replicas);
         others.remove(moved);
         others.add(Math.min(position, others.size()), moved);
-        return new PartitionInfo(id, others, founders, primary, term, replicasWanted, recovering);
+        return new PartitionInfo(id, others, founders, primary, term, replicasWanted, recovering, keepsLearners);
     }
 
     public Optional<ReplicaInfo> replica(NodeId node) {

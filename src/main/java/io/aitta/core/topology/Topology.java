@@ -157,7 +157,7 @@ public final class Topology {
         return partitions.values().stream().mapToInt(List::size).sum();
     }
 
-    /** All partitions of which the node holds a replica, in whatever role; by table and number. */
+    /** The partitions with a replica on the node, in any role, ordered by table and number. */
     public List<PartitionInfo> partitionsOn(NodeId node) {
         Map<NodeId, List<PartitionInfo>> index = byNode;
         if (index == null) {

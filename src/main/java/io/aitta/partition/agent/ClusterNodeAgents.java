@@ -7,8 +7,7 @@ import io.aitta.core.topology.conductor.StepOrder;
 import io.aitta.metrics.NodeFigures;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.partition.Declined;
-import io.aitta.partition.agent.NodeAgent.Command;
-import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.partition.peer.NodeCalls;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -17,34 +16,28 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.AskPattern;
 
 /**
  * The {@link NodeAgents} of a cluster. A question that is too large for one message is sent in several messages, one after the
- * other, within one time limit. This node's own agent is asked without the network. A node that cannot be reached gives an
- * empty answer immediately.
+ * other, within one time limit. A node that cannot be reached gives an empty answer immediately.
  */
 public final class ClusterNodeAgents implements NodeAgents {
     private final NodeId self;
-    private final NodeDirectory directory;
-    private final ActorRef<Command> own;
-    private final ActorSystem<?> system;
+    private final NodeCalls calls;
 
-    /** @param own this node's {@link NodeAgent} */
-    public ClusterNodeAgents(NodeId self, NodeDirectory directory, ActorRef<Command> own, ActorSystem<?> system) {
+    public ClusterNodeAgents(NodeId self, NodeCalls calls) {
         this.self = self;
-        this.directory = directory;
-        this.own = own;
-        this.system = system;
+        this.calls = calls;
     }
 
     @Override
     public CompletionStage<List<PartitionReport>> reports(
             NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        return inPieces(List.copyOf(partitions), limit, (piece, left) -> this.<NodeAgent.Reports>ask(
-                        node, left, replyTo -> new NodeAgent.ReportsAsk(piece, left.toMillis(), replyTo))
+        return inPieces(List.copyOf(partitions), limit, (piece, left) -> calls.<NodeAgent.Reports>ask(
+                        node,
+                        NodeAgent.NAME,
+                        left,
+                        replyTo -> new NodeAgent.GetReports(piece, left.toMillis(), replyTo))
                 .thenApply(answer -> answer.map(NodeAgent.Reports::reports).orElse(List.of())));
     }
 
@@ -56,13 +49,13 @@ public final class ClusterNodeAgents implements NodeAgents {
                 .ifPresent(stray -> {
                     throw new IllegalArgumentException(stray + " is for " + stray.primary() + ", not for " + node);
                 });
-        return inPieces(orders, limit, (piece, left) -> {
-            var wire = piece.stream().map(NodeAgent.Ordered::of).toList();
-            return this.<NodeAgent.Performed>ask(
-                            node, left, replyTo -> new NodeAgent.PerformAsk(wire, left.toMillis(), replyTo))
-                    .thenApply(answer -> answer.map(performed -> declined(piece, performed))
-                            .orElseGet(() -> unanswered(node, piece)));
-        });
+        return inPieces(orders, limit, (piece, left) -> calls.<NodeAgent.Performed>ask(
+                        node,
+                        NodeAgent.NAME,
+                        left,
+                        replyTo -> new NodeAgent.PerformOrders(piece, left.toMillis(), replyTo))
+                .thenApply(answer ->
+                        answer.map(performed -> declined(piece, performed)).orElseGet(() -> unanswered(node, piece))));
     }
 
     private static List<Declined> declined(List<StepOrder> orders, NodeAgent.Performed performed) {
@@ -83,13 +76,13 @@ public final class ClusterNodeAgents implements NodeAgents {
         long untilNanos = System.nanoTime() + limit.toNanos();
         var all = List.copyOf(partitions);
         var replicas = new ArrayList<ReplicaReport>();
-        if (all.size() <= NodeAgent.IN_ONE_MESSAGE) {
+        if (all.size() <= NodeAgent.MAX_PER_MESSAGE) {
             return describe(node, all, null, replicas, untilNanos);
         }
         // Every answer has the same report on the node itself, so the last one is used.
         CompletionStage<Optional<NodeReport>> last = CompletableFuture.completedFuture(Optional.empty());
-        for (int from = 0; from < all.size(); from += NodeAgent.IN_ONE_MESSAGE) {
-            var piece = all.subList(from, Math.min(all.size(), from + NodeAgent.IN_ONE_MESSAGE));
+        for (int from = 0; from < all.size(); from += NodeAgent.MAX_PER_MESSAGE) {
+            var piece = all.subList(from, Math.min(all.size(), from + NodeAgent.MAX_PER_MESSAGE));
             boolean isFirst = from == 0;
             last = last.thenCompose(before -> isFirst || before.isPresent()
                     ? describe(node, piece, null, replicas, untilNanos)
@@ -105,8 +98,11 @@ public final class ClusterNodeAgents implements NodeAgents {
             PartitionId after,
             List<ReplicaReport> replicas,
             long untilNanos) {
-        return this.<NodeAgent.Described>ask(
-                        node, left(untilNanos), replyTo -> new NodeAgent.DescribeAsk(partitions, after, replyTo))
+        return calls.<NodeAgent.Described>ask(
+                        node,
+                        NodeAgent.NAME,
+                        left(untilNanos),
+                        replyTo -> new NodeAgent.Describe(partitions, after, replyTo))
                 .thenCompose(answer -> {
                     if (answer.isEmpty()) {
                         return CompletableFuture.completedFuture(Optional.empty());
@@ -129,7 +125,7 @@ public final class ClusterNodeAgents implements NodeAgents {
     @Override
     public CompletionStage<Optional<Vitals>> vitals(NodeId node, Duration limit) {
         long asked = System.currentTimeMillis();
-        return this.<NodeAgent.VitalSigns>ask(node, limit, NodeAgent.VitalsAsk::new)
+        return calls.<NodeAgent.VitalSigns>ask(node, NodeAgent.NAME, limit, NodeAgent.GetVitals::new)
                 .thenApply(answer -> answer.map(signs -> {
                     long answered = System.currentTimeMillis();
                     long tookMillis = Math.max(0, answered - asked);
@@ -145,14 +141,15 @@ public final class ClusterNodeAgents implements NodeAgents {
 
     @Override
     public CompletionStage<Optional<NodeFigures>> figures(NodeId node, Duration limit) {
-        return this.<NodeAgent.FiguresTold>ask(node, limit, NodeAgent.FiguresAsk::new)
-                .thenApply(answer -> answer.map(NodeAgent.FiguresTold::figures));
+        return calls.<NodeAgent.Figures>ask(node, NodeAgent.NAME, limit, NodeAgent.GetFigures::new)
+                .thenApply(answer -> answer.map(NodeAgent.Figures::figures));
     }
 
     @Override
     public CompletionStage<Optional<List<SlowRequest>>> slow(NodeId node, String table, int most, Duration limit) {
-        return this.<NodeAgent.SlowTold>ask(node, limit, replyTo -> new NodeAgent.SlowAsk(table, most, replyTo))
-                .thenApply(answer -> answer.map(NodeAgent.SlowTold::requests));
+        return calls.<NodeAgent.SlowRequests>ask(
+                        node, NodeAgent.NAME, limit, replyTo -> new NodeAgent.GetSlowRequests(table, most, replyTo))
+                .thenApply(answer -> answer.map(NodeAgent.SlowRequests::requests));
     }
 
     @Override
@@ -169,11 +166,12 @@ public final class ClusterNodeAgents implements NodeAgents {
 
     private CompletionStage<Optional<Digest>> askDigest(
             NodeId node, PartitionId partition, String comparison, boolean begin, Duration limit) {
-        return this.<NodeAgent.DigestTold>ask(
+        return calls.<NodeAgent.DigestReply>ask(
                         node,
+                        NodeAgent.NAME,
                         limit,
-                        replyTo -> new NodeAgent.DigestAsk(partition, comparison, begin, limit.toMillis(), replyTo))
-                .thenApply(answer -> answer.map(NodeAgent.DigestTold::digest));
+                        replyTo -> new NodeAgent.GetDigest(partition, comparison, begin, limit.toMillis(), replyTo))
+                .thenApply(answer -> answer.map(NodeAgent.DigestReply::digest));
     }
 
     // ---- asking -------------------------------------------------------------------------------------------------
@@ -182,8 +180,8 @@ public final class ClusterNodeAgents implements NodeAgents {
             List<Q> all, Duration limit, BiFunction<List<Q>, Duration, CompletionStage<List<A>>> asking) {
         long untilNanos = System.nanoTime() + limit.toNanos();
         CompletionStage<List<A>> answers = CompletableFuture.completedFuture(List.of());
-        for (int from = 0; from < all.size(); from += NodeAgent.IN_ONE_MESSAGE) {
-            var piece = List.copyOf(all.subList(from, Math.min(all.size(), from + NodeAgent.IN_ONE_MESSAGE)));
+        for (int from = 0; from < all.size(); from += NodeAgent.MAX_PER_MESSAGE) {
+            var piece = List.copyOf(all.subList(from, Math.min(all.size(), from + NodeAgent.MAX_PER_MESSAGE)));
             answers = answers.thenCompose(
                     before -> asking.apply(piece, left(untilNanos)).thenApply(more -> {
                         var joined = new ArrayList<>(before);
@@ -196,21 +194,5 @@ public final class ClusterNodeAgents implements NodeAgents {
 
     private static Duration left(long untilNanos) {
         return Duration.ofNanos(Math.max(1_000_000, untilNanos - System.nanoTime()));
-    }
-
-    /** Sends a question. The result is empty if no answer came, for whatever reason. */
-    private <R> CompletionStage<Optional<R>> ask(
-            NodeId node, Duration limit, org.apache.pekko.japi.function.Function<ActorRef<R>, Command> message) {
-        return agentOf(node)
-                .map(agent -> AskPattern.<Command, R>ask(agent, message, limit, system.scheduler())
-                        .handle((answer, failure) -> Optional.ofNullable(answer)))
-                .orElseGet(() -> CompletableFuture.completedFuture(Optional.empty()));
-    }
-
-    private Optional<ActorRef<Command>> agentOf(NodeId node) {
-        if (node.equals(self)) {
-            return Optional.of(own);
-        }
-        return directory.isReachable(node) ? directory.residentOn(node, NodeAgent.NAME, system) : Optional.empty();
     }
 }

@@ -4,12 +4,11 @@ import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Status;
-import io.aitta.core.replication.Term;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.conductor.MoveSteps;
 import io.aitta.core.topology.conductor.PartitionReport;
 import io.aitta.core.topology.conductor.StepOrder;
-import io.aitta.journal.BinlogReader;
+import io.aitta.journal.Binlogs;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.NodeFigures;
 import io.aitta.metrics.NodeFigures.Holdings;
@@ -61,19 +60,19 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * The maximum number of partitions, orders or replica reports in one message. The largest report, for a group of ten
      * members with the longest names, takes about 2,500 bytes. A message can have 2 MiB.
      */
-    static final int IN_ONE_MESSAGE = 500;
+    static final int MAX_PER_MESSAGE = 500;
 
     private static final Duration SAMPLE = Duration.ofSeconds(1);
 
     public sealed interface Command {}
 
     /** @param limitMillis how long the caller waits */
-    record ReportsAsk(List<PartitionId> partitions, long limitMillis, ActorRef<Reports> replyTo)
+    record GetReports(List<PartitionId> partitions, long limitMillis, ActorRef<Reports> replyTo)
             implements Command, CborMessage {}
 
     record Reports(List<PartitionReport> reports) implements CborMessage {}
 
-    record PerformAsk(List<Ordered> orders, long limitMillis, ActorRef<Performed> replyTo)
+    record PerformOrders(List<StepOrder> orders, long limitMillis, ActorRef<Performed> replyTo)
             implements Command, CborMessage {}
 
     /** The orders that were not begun, by their position in the request. */
@@ -85,85 +84,37 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * @param partitions the partitions to describe; empty: all
      * @param after the last replica of the previous answer; null: start with the first one
      */
-    record DescribeAsk(List<PartitionId> partitions, PartitionId after, ActorRef<Described> replyTo)
+    record Describe(List<PartitionId> partitions, PartitionId after, ActorRef<Described> replyTo)
             implements Command, CborMessage {}
 
     /** @param more whether more replicas follow */
     record Described(NodeReport report, boolean more) implements CborMessage {}
 
-    record VitalsAsk(ActorRef<VitalSigns> replyTo) implements Command, CborMessage {}
+    record GetVitals(ActorRef<VitalSigns> replyTo) implements Command, CborMessage {}
 
     record VitalSigns(long epoch, long wallMillis, List<NodeAgents.Disk> disks) implements CborMessage {}
 
-    record FiguresAsk(ActorRef<FiguresTold> replyTo) implements Command, CborMessage {}
+    record GetFigures(ActorRef<Figures> replyTo) implements Command, CborMessage {}
 
-    record FiguresTold(NodeFigures figures) implements CborMessage {}
+    record Figures(NodeFigures figures) implements CborMessage {}
 
     /** @param table empty: all tables */
-    record SlowAsk(String table, int most, ActorRef<SlowTold> replyTo) implements Command, CborMessage {}
+    record GetSlowRequests(String table, int most, ActorRef<SlowRequests> replyTo) implements Command, CborMessage {}
 
-    record SlowTold(List<SlowRequest> requests) implements CborMessage {}
+    record SlowRequests(List<SlowRequest> requests) implements CborMessage {}
 
     /**
      * @param begin whether to start the comparison if it does not exist
      * @param limitMillis how long the caller waits
      */
-    record DigestAsk(
-            PartitionId partition, String comparison, boolean begin, long limitMillis, ActorRef<DigestTold> replyTo)
+    record GetDigest(
+            PartitionId partition, String comparison, boolean begin, long limitMillis, ActorRef<DigestReply> replyTo)
             implements Command, CborMessage {}
 
-    record DigestTold(NodeAgents.Digest digest) implements CborMessage {}
+    record DigestReply(NodeAgents.Digest digest) implements CborMessage {}
 
     private enum Sample implements Command {
         INSTANCE
-    }
-
-    /** A {@link StepOrder} in a message between nodes. */
-    record Ordered(Kind kind, PartitionId partition, NodeId primary, long term, List<NodeId> nodes) {
-        enum Kind {
-            ADD_LEARNER,
-            PROMOTE,
-            REMOVE,
-            TRANSFER,
-            SLOW_DOWN,
-            RECOVER
-        }
-
-        static Ordered of(StepOrder order) {
-            if (order instanceof StepOrder.AddLearner add) {
-                return of(Kind.ADD_LEARNER, order, List.of(add.learner()));
-            }
-            if (order instanceof StepOrder.Promote promote) {
-                return of(Kind.PROMOTE, order, List.of(promote.learner()));
-            }
-            if (order instanceof StepOrder.Remove remove) {
-                return of(Kind.REMOVE, order, List.of(remove.member()));
-            }
-            if (order instanceof StepOrder.Transfer transfer) {
-                return of(Kind.TRANSFER, order, List.of(transfer.target()));
-            }
-            if (order instanceof StepOrder.SlowDown slowDown) {
-                return of(Kind.SLOW_DOWN, order, List.of(slowDown.learner()));
-            }
-            return of(Kind.RECOVER, order, ((StepOrder.Recover) order).survivors());
-        }
-
-        private static Ordered of(Kind kind, StepOrder order, List<NodeId> nodes) {
-            return new Ordered(
-                    kind, order.partition(), order.primary(), order.term().value(), nodes);
-        }
-
-        StepOrder order() {
-            var in = new Term(term);
-            return switch (kind) {
-                case ADD_LEARNER -> new StepOrder.AddLearner(partition, primary, in, nodes.get(0));
-                case PROMOTE -> new StepOrder.Promote(partition, primary, in, nodes.get(0));
-                case REMOVE -> new StepOrder.Remove(partition, primary, in, nodes.get(0));
-                case TRANSFER -> new StepOrder.Transfer(partition, primary, in, nodes.get(0));
-                case SLOW_DOWN -> new StepOrder.SlowDown(partition, primary, in, nodes.get(0));
-                case RECOVER -> new StepOrder.Recover(partition, primary, in, nodes);
-            };
-        }
     }
 
     /**
@@ -177,7 +128,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             NodeId self,
             LocalReplicas replicas,
             Store store,
-            BinlogReader binlogs,
+            Binlogs binlogs,
             Supplier<Topology> topology,
             CopyLimits copies,
             List<Path> disks,
@@ -211,13 +162,13 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessage(ReportsAsk.class, this::onReports)
-                .onMessage(PerformAsk.class, this::onPerform)
-                .onMessage(DescribeAsk.class, this::onDescribe)
-                .onMessage(VitalsAsk.class, this::onVitals)
-                .onMessage(FiguresAsk.class, this::onFigures)
-                .onMessage(SlowAsk.class, this::onSlow)
-                .onMessage(DigestAsk.class, this::onDigest)
+                .onMessage(GetReports.class, this::onReports)
+                .onMessage(PerformOrders.class, this::onPerform)
+                .onMessage(Describe.class, this::onDescribe)
+                .onMessage(GetVitals.class, this::onVitals)
+                .onMessage(GetFigures.class, this::onFigures)
+                .onMessage(GetSlowRequests.class, this::onSlow)
+                .onMessage(GetDigest.class, this::onDigest)
                 .onMessage(Sample.class, sample -> onSample())
                 .build();
     }
@@ -231,7 +182,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     // ---- reports ------------------------------------------------------------------------------------------------
 
-    private Behavior<Command> onReports(ReportsAsk ask) {
+    private Behavior<Command> onReports(GetReports ask) {
         var answers = new ArrayList<CompletableFuture<Optional<PartitionReport>>>();
         var epoch = node.topology().get().epoch();
         for (var id : ask.partitions()) {
@@ -258,9 +209,9 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     // ---- orders -------------------------------------------------------------------------------------------------
 
-    private Behavior<Command> onPerform(PerformAsk ask) {
+    private Behavior<Command> onPerform(PerformOrders ask) {
         var answers = new ArrayList<CompletableFuture<Optional<Declined>>>();
-        ask.orders().forEach(order -> answers.add(hand(order.order())));
+        ask.orders().forEach(order -> answers.add(hand(order)));
         whenAnswered(answers, ask.limitMillis(), () -> {
             var declined = new ArrayList<NotBegun>();
             for (int place = 0; place < answers.size(); place++) {
@@ -295,7 +246,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     // ---- descriptions -------------------------------------------------------------------------------------------
 
-    private Behavior<Command> onDescribe(DescribeAsk ask) {
+    private Behavior<Command> onDescribe(Describe ask) {
         var wanted = new HashSet<>(ask.partitions());
         // This includes replicas that do not run, and those whose data is still being removed.
         var all = Stream.concat(replicas.all().stream().map(LocalReplica::id), node.store().partitions().stream())
@@ -305,7 +256,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .filter(id -> ask.after() == null || id.compareTo(ask.after()) > 0)
                 .sorted()
                 .toList();
-        var told = all.stream().limit(IN_ONE_MESSAGE).map(this::describe).toList();
+        var told = all.stream().limit(MAX_PER_MESSAGE).map(this::describe).toList();
         boolean more = all.size() > told.size();
         long storeBytes = storeBytes();
         double writes = load.writesPerSecond();
@@ -330,7 +281,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return this;
     }
 
-    private Behavior<Command> onVitals(VitalsAsk ask) {
+    private Behavior<Command> onVitals(GetVitals ask) {
         var found = new ArrayList<NodeAgents.Disk>();
         for (Path directory : node.disks()) {
             try {
@@ -346,22 +297,22 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return this;
     }
 
-    private Behavior<Command> onFigures(FiguresAsk ask) {
-        ask.replyTo().tell(new FiguresTold(traffic.figures(node.holdings().get())));
+    private Behavior<Command> onFigures(GetFigures ask) {
+        ask.replyTo().tell(new Figures(traffic.figures(node.holdings().get())));
         return this;
     }
 
-    private Behavior<Command> onSlow(SlowAsk ask) {
+    private Behavior<Command> onSlow(GetSlowRequests ask) {
         var found = node.metrics()
                 .slowLog()
                 .newest(
                         request -> ask.table().isEmpty() || request.table().equals(ask.table()),
                         Math.min(NodeAgents.MAX_SLOW, ask.most()));
-        ask.replyTo().tell(new SlowTold(found));
+        ask.replyTo().tell(new SlowRequests(found));
         return this;
     }
 
-    private Behavior<Command> onDigest(DigestAsk ask) {
+    private Behavior<Command> onDigest(GetDigest ask) {
         digester.tell(new ReplicaDigester.Ask(ask));
         return this;
     }
@@ -390,7 +341,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 status.term().value(),
                 status.lastIndex().value(),
                 status.lastTerm().value(),
-                replica.reached(),
+                replica.appliedIndex(),
                 copying.fetched(),
                 copying.total(),
                 status.transferring(),
@@ -402,8 +353,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         if (status.role() == Status.Role.PRIMARY) {
             return Role.PRIMARY;
         }
-        if (status.role() == Status.Role.PUT_BACK) {
-            return Role.PUT_BACK;
+        if (status.role() == Status.Role.DISK_RESTORED) {
+            return Role.DISK_RESTORED;
         }
         return status.membership().isVoter(self) ? Role.SECONDARY : Role.LEARNER;
     }

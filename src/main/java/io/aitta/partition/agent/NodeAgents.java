@@ -50,7 +50,7 @@ public interface NodeAgents {
     CompletionStage<Optional<NodeFigures>> figures(NodeId node, Duration limit);
 
     /**
-     * The last slow requests through the node's gRPC port, the newest first.
+     * The last slow requests that the node received from clients, the newest first.
      *
      * @param table empty: all tables
      * @param most maximum number of requests, up to {@link #MAX_SLOW}
@@ -156,6 +156,6 @@ public interface NodeAgents {
         SECONDARY,
         LEARNER,
         /** The disk was restored to an earlier state. The replica has no vote until it has installed a full copy. */
-        PUT_BACK
+        DISK_RESTORED
     }
 }

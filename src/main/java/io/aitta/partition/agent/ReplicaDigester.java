@@ -7,7 +7,7 @@ import io.aitta.core.replication.Entry;
 import io.aitta.partition.CopyLimits;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
-import io.aitta.partition.agent.NodeAgent.DigestTold;
+import io.aitta.partition.agent.NodeAgent.DigestReply;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.agent.NodeAgents.Digest.State;
 import io.aitta.store.ContentDigest;
@@ -35,8 +35,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * after the log entry with the comparison's marker, while it continues to work.
  *
  * <p>A comparison checks each entry of its partition for the marker, for at most one minute. One replica is read at a time,
- * within the bandwidth of {@link CopyLimits}. Results are kept for five minutes after the last request for them. Runs on the
- * dispatcher of the replicas, because it reads the store.
+ * within the bandwidth of {@link CopyLimits}. Results are kept for five minutes after the last request for them. Runs on
+ * the dispatcher for bulk work, because it reads the store.
  */
 final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     /**
@@ -54,15 +54,15 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
 
     sealed interface Command {}
 
-    record Ask(NodeAgent.DigestAsk what) implements Command {}
+    record Ask(NodeAgent.GetDigest what) implements Command {}
 
     private record Key(PartitionId partition, String comparison) {}
 
-    private record Taken(Key key, ReplicaStore.Snapshot snapshot) implements Command {}
+    private record Taken(Key key, ReplicaStore.View snapshot) implements Command {}
 
     private record NotTaken(Key key, String why) implements Command {}
 
-    private record NoLonger(Key key, ActorRef<DigestTold> asking) implements Command {}
+    private record NoLonger(Key key, ActorRef<DigestReply> asking) implements Command {}
 
     private enum Own implements Command {
         READ_ON,
@@ -73,11 +73,11 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         final Key key;
         final long begunNanos = System.nanoTime();
         final ContentDigest digest = new ContentDigest();
-        final List<ActorRef<DigestTold>> asking = new ArrayList<>();
+        final List<ActorRef<DigestReply>> asking = new ArrayList<>();
         long askedNanos = begunNanos;
         Runnable stopWaiting = () -> {};
         /** The snapshot to read; null before the marker was applied, and after reading. */
-        ReplicaStore.Snapshot snapshot;
+        ReplicaStore.View snapshot;
 
         Digest now = new Digest(State.WAITING, 0, 0, null, "");
 
@@ -125,19 +125,19 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
                 .build();
     }
 
-    // ---- asked --------------------------------------------------------------------------------------------------
+    // ---- requests -----------------------------------------------------------------------------------------------
 
     private Behavior<Command> onAsk(Ask ask) {
         var what = ask.what();
         var key = new Key(what.partition(), what.comparison());
         var run = runs.get(key);
         if (run == null && !what.begin()) {
-            what.replyTo().tell(new DigestTold(Digest.failed("it was not told to take part in this comparison")));
+            what.replyTo().tell(new DigestReply(Digest.failed("it was not told to take part in this comparison")));
         } else if (run == null) {
-            what.replyTo().tell(new DigestTold(begin(key)));
+            what.replyTo().tell(new DigestReply(begin(key)));
         } else if (what.begin() || run.isOver() || run.asking.size() >= MAX_ASKING) {
             run.askedNanos = System.nanoTime();
-            what.replyTo().tell(new DigestTold(run.now));
+            what.replyTo().tell(new DigestReply(run.now));
         } else {
             run.askedNanos = System.nanoTime();
             run.asking.add(what.replyTo());
@@ -185,7 +185,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
      */
     private static Command take(Key key, LocalReplica replica) {
         try {
-            return new Taken(key, replica.store().snapshot());
+            return new Taken(key, replica.store().view());
         } catch (StoreException failure) {
             return new NotTaken(key, failure.getMessage());
         }
@@ -194,7 +194,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     private Behavior<Command> onNoLonger(NoLonger noLonger) {
         var run = runs.get(noLonger.key());
         if (run != null && run.asking.remove(noLonger.asking())) {
-            noLonger.asking().tell(new DigestTold(run.now));
+            noLonger.asking().tell(new DigestReply(run.now));
         }
         return this;
     }
@@ -269,12 +269,12 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         }
         run.asking.forEach(asking -> {
             timers.cancel(asking);
-            asking.tell(new DigestTold(digest));
+            asking.tell(new DigestReply(digest));
         });
         run.asking.clear();
     }
 
-    // ---- tidying ------------------------------------------------------------------------------------------------
+    // ---- cleanup ------------------------------------------------------------------------------------------------
 
     private Behavior<Command> onTidy() {
         long now = System.nanoTime();
@@ -283,7 +283,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
                 end(
                         run,
                         Digest.failed("it has not applied the entry to compare at within " + MARKER_LIMIT.toSeconds()
-                                + " s: it lags too far behind, or was given a whole copy"));
+                                + " s: it lags too far behind, or was given a full copy"));
             }
             if (now - run.askedNanos > KEPT.toNanos() || run.isOver() && runs.size() > MAX_KEPT) {
                 end(run, Digest.failed("nobody asked for the result any more"));

@@ -59,7 +59,7 @@ public final class DiskRooms {
     }
 
     /** The reason why writes must not add data to a partition with these replicas; empty if they may. */
-    public Optional<String> whyNotToGrow(Membership group) {
+    public Optional<String> growthRefusal(Membership group) {
         if (little.isEmpty()) {
             return Optional.empty();
         }

@@ -2,6 +2,7 @@ package io.aitta.partition.peer;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.kv.Applier;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -140,8 +141,8 @@ public final class NodeClock {
      * counts.
      */
     private void allow() {
-        long[] sorted =
-                others.values().stream().mapToLong(Long::longValue).sorted().toArray();
+        Long[] sorted = others.values().toArray(new Long[0]);
+        Arrays.sort(sorted);
         int upper = (sorted.length + 1) / 2;
         boolean areEnough = sorted.length > 1;
         least = areEnough ? sorted[sorted.length - 1 - upper] - MAX_ERROR_MILLIS : Long.MIN_VALUE;

@@ -1,13 +1,16 @@
 package io.aitta.partition.peer;
 
 import io.aitta.core.NodeId;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.apache.pekko.actor.Address;
@@ -27,15 +30,15 @@ public class NodeDirectory {
     private record Place(Member member, boolean reachable) {}
 
     /** Decides between members with the same name: reachable ones come first, then the oldest. */
-    private static final Comparator<Place> PREFERENCE = (a, b) -> a.reachable() != b.reachable()
-            ? Boolean.compare(b.reachable(), a.reachable())
-            : Member.ageOrdering().compare(a.member(), b.member());
+    private static final BinaryOperator<Place> PREFERRED =
+            BinaryOperator.minBy(Comparator.comparing((Place place) -> !place.reachable())
+                    .thenComparing(Place::member, Member.ageOrdering()));
 
     /**
-     * The processes that use a node id. There can be more than one: a node may have restarted before the loss of its old
-     * process was noticed, or somebody may have started a second process by mistake. Immutable lists, never empty.
+     * The process that uses each node id. If there are several, it is the preferred one: a node may have restarted before the
+     * loss of its old process was noticed, or somebody may have started a second process by mistake.
      */
-    private final Map<NodeId, List<Place>> places = new ConcurrentHashMap<>();
+    private volatile Map<NodeId, Place> places = Map.of();
 
     private volatile Predicate<NodeId> connected = node -> true;
     private volatile Consumer<NodeId> listener = node -> {};
@@ -67,8 +70,7 @@ public class NodeDirectory {
     }
 
     public Optional<Address> addressOf(NodeId node) {
-        return Optional.ofNullable(places.get(node))
-                .map(all -> all.get(0).member().address());
+        return Optional.ofNullable(places.get(node)).map(place -> place.member().address());
     }
 
     /**
@@ -80,13 +82,11 @@ public class NodeDirectory {
 
     /** @return empty if the node is not a member of the cluster */
     Optional<PeerAddress> peerAddressOf(NodeId node) {
-        return Optional.ofNullable(places.get(node))
-                .map(all -> all.get(0).member())
-                .flatMap(member -> told(member, PORT_ROLE_PREFIX)
-                        .map(port -> new PeerAddress(
-                                member.address().getHost().get(),
-                                Integer.parseInt(port),
-                                member.uniqueAddress().longUid())));
+        return Optional.ofNullable(places.get(node)).map(Place::member).flatMap(member -> told(member, PORT_ROLE_PREFIX)
+                .map(port -> new PeerAddress(
+                        member.address().getHost().get(),
+                        Integer.parseInt(port),
+                        member.uniqueAddress().longUid())));
     }
 
     /**
@@ -101,8 +101,8 @@ public class NodeDirectory {
 
     /** Whether the node can be reached. False if it is not a member of the cluster. */
     public boolean isReachable(NodeId node) {
-        var all = places.get(node);
-        return all != null && all.get(0).reachable() && connected.test(node);
+        var place = places.get(node);
+        return place != null && place.reachable() && connected.test(node);
     }
 
     /**
@@ -115,31 +115,22 @@ public class NodeDirectory {
     }
 
     /**
-     * Stores a process of a node.
+     * Replaces the members of the cluster.
      *
-     * @param reachable whether the cluster's failure detector thinks so
+     * @param isReachable whether the cluster's failure detector thinks so
+     * @return the nodes that have joined, left or were started again, and those that became reachable or unreachable
      */
-    public void put(NodeId node, Member member, boolean reachable) {
-        replace(node, member, List.of(new Place(member, reachable)));
-    }
-
-    /** Forgets a process that has left the cluster. */
-    public void remove(NodeId node, Member member) {
-        replace(node, member, List.of());
-    }
-
-    /** @param now the new state of this process; empty if it has left the cluster */
-    private void replace(NodeId node, Member member, List<Place> now) {
-        places.compute(node, (id, all) -> {
-            var next = new ArrayList<>(now);
-            if (all != null) {
-                all.stream()
-                        .filter(place -> !place.member().uniqueAddress().equals(member.uniqueAddress()))
-                        .forEach(next::add);
-            }
-            next.sort(PREFERENCE);
-            return next.isEmpty() ? null : List.copyOf(next);
-        });
-        listener.accept(node);
+    public Set<NodeId> update(Collection<Member> members, Predicate<Member> isReachable) {
+        var before = places;
+        var now = new HashMap<NodeId, Place>();
+        for (var member : members) {
+            nodeOf(member).ifPresent(node -> now.merge(node, new Place(member, isReachable.test(member)), PREFERRED));
+        }
+        places = Map.copyOf(now);
+        var changed = new HashSet<>(before.keySet());
+        changed.addAll(now.keySet());
+        changed.removeIf(node -> Objects.equals(before.get(node), now.get(node)));
+        changed.forEach(listener);
+        return changed;
     }
 }

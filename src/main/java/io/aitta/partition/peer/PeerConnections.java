@@ -462,7 +462,7 @@ public final class PeerConnections implements AutoCloseable {
         close(socket);
     }
 
-    // ---- both ---------------------------------------------------------------------------------------------------
+    // ---- helpers ------------------------------------------------------------------------------------------------
 
     private static Thread start(String name, Runnable work) {
         var thread = new Thread(work, name);

@@ -2,23 +2,28 @@ package io.aitta.partition.route;
 
 import com.google.protobuf.ByteString;
 import io.aitta.core.NodeId;
-import io.aitta.core.PartitionId;
 import io.aitta.core.hash.KeyHash;
-import io.aitta.core.kv.KeySpan;
-import io.aitta.partition.ChangesCodec;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
+import io.aitta.partition.PartitionAccess.ChangesAnswer;
+import io.aitta.partition.PartitionAccess.CountAnswer;
 import io.aitta.partition.PartitionAccess.Reason;
-import io.aitta.partition.route.OpenScans.Moment;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.ScanAnswer;
+import io.aitta.partition.ReplicaWiring;
+import io.aitta.partition.route.OpenScans.Snapshot;
 import io.aitta.partition.route.OpenScans.Taken;
 import io.aitta.partition.route.ScanServer.Reply;
+import io.aitta.partition.route.ScanServer.SnapshotId;
 import io.aitta.store.ReplicaStore;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,9 +31,9 @@ import org.slf4j.LoggerFactory;
  * Scans and counts the replicas of this node, for this node and for others. Each request uses one snapshot while it reads, so
  * the limit on open snapshots also limits concurrent reads. Thread-safe. Reads run on the executor's threads.
  */
-final class LocalScans {
+public final class LocalScans {
     /**
-     * The maximum number of rows in one answer, whatever was requested. With one more row of the largest size, and about 26
+     * The maximum number of rows in one answer, whatever was requested. With one more row of the largest size, and about 30
      * bytes of overhead for each row, the answer must fit into one message between nodes (2 MiB).
      */
     static final int MAX_ROWS = 8192;
@@ -39,207 +44,176 @@ final class LocalScans {
 
     private final NodeId self;
     private final LocalReplicas replicas;
-    private final OpenScans moments;
+    private final OpenScans openScans;
     private final Executor executor;
 
-    LocalScans(NodeId self, LocalReplicas replicas, OpenScans moments, Executor executor) {
+    /** Reads on the threads for bulk work. */
+    public static LocalScans create(NodeId self, LocalReplicas replicas, ScanSettings settings, ActorSystem<?> system) {
+        var openScans = new OpenScans(settings.snapshots(), settings.keep(), System::nanoTime);
+        replicas.onRemoved(openScans::endAllOf);
+        var bulk = DispatcherSelector.fromConfig(ReplicaWiring.BULK_DISPATCHER);
+        return new LocalScans(self, replicas, openScans, system.dispatchers().lookup(bulk));
+    }
+
+    LocalScans(NodeId self, LocalReplicas replicas, OpenScans openScans, Executor executor) {
         this.self = self;
         this.replicas = replicas;
-        this.moments = moments;
+        this.openScans = openScans;
         this.executor = executor;
     }
 
+    OpenScans openScans() {
+        return openScans;
+    }
+
     /** Calls {@code reply} once, on this thread or another. */
-    void answer(ScanServer.Ask ask, Consumer<Reply> reply) {
-        var id = PartitionId.parse(ask.partition());
-        long number = ask.moment();
+    void answer(ScanServer.Request request, Consumer<Reply> reply) {
+        var id = request.partition();
+        long number = request.snapshot();
         var replica = replicas.get(id);
         if (replica == null) {
             // The snapshots of a replica are closed when it is removed.
-            reply.accept(
-                    number == 0
-                            ? new ScanServer.NotHere(ask.correlation(), null)
-                            : new ScanServer.Gone(ask.correlation()));
+            reply.accept(number == 0 ? new ScanServer.NotHere(Optional.empty()) : new ScanServer.Gone());
             return;
         }
-        var taken = number == 0 ? moments.open(id) : moments.take(number, id);
+        var taken = number == 0 ? openScans.open(id) : openScans.take(number, id);
         if (taken instanceof Taken.Yours yours) {
-            execute(ask, replica, yours.moment(), reply);
+            execute(request, replica, yours.snapshot(), reply);
         } else if (taken == Taken.Gone.INSTANCE) {
-            reply.accept(new ScanServer.Gone(ask.correlation()));
+            reply.accept(new ScanServer.Gone());
         } else {
-            reply.accept(new ScanServer.Refused(
-                    ask.correlation(),
+            reply.accept(refused(
                     Reason.OVERLOADED,
                     number == 0
-                            ? "node " + self + " has too many open scans (aitta.scan.moments)"
+                            ? "node " + self + " has too many open scans (aitta.scan.snapshots)"
                             : "another request is using the same scan"));
         }
     }
 
-    void giveUp(ScanServer.GiveUp giveUp) {
-        moments.giveUp(giveUp.moment(), PartitionId.parse(giveUp.partition()));
+    private static Reply refused(Reason reason, String message) {
+        return new ScanServer.Refused(new Refusal(reason, message));
     }
 
-    private void execute(ScanServer.Ask ask, LocalReplica replica, Moment moment, Consumer<Reply> reply) {
+    private void execute(ScanServer.Request request, LocalReplica replica, Snapshot snapshot, Consumer<Reply> reply) {
         try {
-            executor.execute(() -> reply.accept(work(ask, replica, moment)));
+            executor.execute(() -> reply.accept(work(request, replica, snapshot)));
         } catch (RejectedExecutionException stopped) {
-            moments.end(moment);
-            reply.accept(new ScanServer.Refused(ask.correlation(), Reason.STOPPING, "node " + self + " is stopping"));
+            openScans.end(snapshot);
+            reply.accept(refused(Reason.STOPPING, "node " + self + " is stopping"));
         }
     }
 
     /** Reads a page. The snapshot is given back before the answer is sent, because the next request may come immediately. */
-    private Reply work(ScanServer.Ask ask, LocalReplica replica, Moment moment) {
+    private Reply work(ScanServer.Request request, LocalReplica replica, Snapshot snapshot) {
         Reply reply = null;
         try {
-            if (ask instanceof ScanServer.ScanAsk scan) {
-                reply = scan(scan, replica, moment);
-            } else if (ask instanceof ScanServer.ChangesAsk changes) {
-                reply = changes(changes, replica, moment);
+            if (request instanceof ScanServer.Scan scan) {
+                reply = scan(scan, replica, snapshot);
+            } else if (request instanceof ScanServer.ReadChanges changes) {
+                reply = changes(changes, replica, snapshot);
             } else {
-                reply = count((ScanServer.CountAsk) ask, replica);
+                reply = count((ScanServer.Count) request, replica);
             }
             return reply;
         } catch (RuntimeException failure) {
-            log.warn("Reading {} for a scan failed", ask.partition(), failure);
-            return new ScanServer.Refused(
-                    ask.correlation(),
-                    Reason.NO_PRIMARY,
-                    "the replica of " + ask.partition() + " on " + self + " could not be read: "
-                            + failure.getMessage());
+            log.warn("Reading {} for a scan failed", request.partition(), failure);
+            return new ScanServer.Refused(replica.unreadable(failure));
         } finally {
-            putDown(moment, ask, reply);
+            release(snapshot, request, reply);
         }
     }
 
     /** Gives a snapshot back or closes it. A scan of a single page no longer needs it, because it can begin again. */
-    private void putDown(Moment moment, ScanServer.Ask ask, Reply reply) {
-        boolean goesOn = reply instanceof ScanServer.Rows rows && rows.next() != null
-                || reply instanceof ScanServer.ChangedRows changed && !changed.last();
+    private void release(Snapshot snapshot, ScanServer.Request request, Reply reply) {
+        boolean goesOn =
+                reply instanceof ScanServer.Rows rows && !rows.page().snapshot().isEmpty()
+                        || reply instanceof ScanServer.ChangedRows changed
+                                && changed.page()
+                                        .filter(page -> !page.snapshot().isEmpty())
+                                        .isPresent();
         if (goesOn) {
-            moments.giveBack(moment);
-        } else if (reply != null && !(reply instanceof ScanServer.NotHere) && ask.moment() != 0) {
-            moments.finish(moment);
+            openScans.giveBack(snapshot);
+        } else if (reply != null && !(reply instanceof ScanServer.NotHere) && request.snapshot() != 0) {
+            openScans.finish(snapshot);
         } else {
-            moments.end(moment);
+            openScans.end(snapshot);
         }
     }
 
-    private Reply scan(ScanServer.ScanAsk ask, LocalReplica replica, Moment moment) {
-        if (!open(ask, replica, moment)) {
-            return notHere(ask, replica);
+    private Reply scan(ScanServer.Scan request, LocalReplica replica, Snapshot snapshot) {
+        if (!open(request, replica, snapshot)) {
+            return new ScanServer.NotHere(replica.primary());
         }
-        var after = ask.after() == null ? null : ByteString.copyFrom(ask.after());
-        int maxRows = Math.min(ask.maxRows(), MAX_ROWS);
-        int maxBytes = Math.min(ask.maxBytes(), MAX_BYTES);
-        var page = ask.everything()
-                ? moment.view().everything(after, maxRows, maxBytes)
-                : moment.view()
-                        .scan(
-                                span(ask.from(), ask.to()),
-                                after,
-                                wanted(ask.tag()),
-                                maxRows,
-                                maxBytes,
-                                ask.keysOnly(),
-                                replica.nowMillis());
-        return rows(ask, page, moment);
+        var query = request.query();
+        int maxRows = Math.min(query.maxRows(), MAX_ROWS);
+        int maxBytes = Math.min(query.maxBytes(), MAX_BYTES);
+        var view = snapshot.view();
+        var page = query.everything()
+                ? view.everything(query.after(), maxRows, maxBytes)
+                : view.scan(
+                        query.span(),
+                        query.after(),
+                        wanted(query.tag()),
+                        maxRows,
+                        maxBytes,
+                        query.keysOnly(),
+                        replica.nowMillis());
+        var mark = view.mark();
+        return new ScanServer.Rows(new ScanAnswer.Page(
+                page,
+                nameOf(snapshot, page.next() != null),
+                mark.getAppliedIndex(),
+                mark.getAppliedTerm(),
+                mark.getTimestampMillis()));
+    }
+
+    /** The name under which the next page is requested; empty if none follows. */
+    private String nameOf(Snapshot snapshot, boolean goesOn) {
+        return goesOn ? new SnapshotId(self, snapshot.number()).toString() : "";
     }
 
     /** Takes the snapshot if there is none yet and the replica may answer. Returns whether there is a snapshot. */
-    private static boolean open(ScanServer.Ask ask, LocalReplica replica, Moment moment) {
-        if (moment.view() == null) {
-            replica.read(ask.level().toReadLevel(), leased -> replica.store().view(), ReplicaStore.View::close)
-                    .ifPresent(moment::opened);
+    private static boolean open(ScanServer.Request request, LocalReplica replica, Snapshot snapshot) {
+        if (snapshot.view() == null) {
+            replica.read(request.level(), leased -> replica.store().view(), ReplicaStore.View::close)
+                    .ifPresent(snapshot::opened);
         }
-        return moment.view() != null;
+        return snapshot.view() != null;
     }
 
-    private Reply changes(ScanServer.ChangesAsk ask, LocalReplica replica, Moment moment) {
-        if (!open(ask, replica, moment)) {
-            return notHere(ask, replica);
+    private Reply changes(ScanServer.ReadChanges request, LocalReplica replica, Snapshot snapshot) {
+        if (!open(request, replica, snapshot)) {
+            return new ScanServer.NotHere(replica.primary());
         }
-        var mark = moment.view().mark();
-        var found = moment.view().changes(ask.after(), Math.min(ask.maxBytes(), MAX_BYTES));
-        return new ScanServer.ChangedRows(
-                ask.correlation(),
-                found.map(ChangesCodec::encode).orElse(null),
-                found.isEmpty() || found.get().lookedAtTo() >= mark.getAppliedIndex(),
-                moment.number(),
+        var mark = snapshot.view().mark();
+        var found = snapshot.view().changes(request.after(), Math.min(request.maxBytes(), MAX_BYTES));
+        return new ScanServer.ChangedRows(found.map(changes -> new ChangesAnswer.Page(
+                changes,
+                nameOf(snapshot, changes.lookedAtTo() < mark.getAppliedIndex()),
                 mark.getAppliedIndex(),
                 mark.getAppliedTerm(),
-                mark.getTimestampMillis());
+                mark.getTimestampMillis())));
     }
 
-    private Reply count(ScanServer.CountAsk ask, LocalReplica replica) {
-        record Found(ReplicaStore.Estimate estimate, long index) {}
-        var found = replica.read(
-                ask.level().toReadLevel(),
-                leased -> {
-                    long index = replica.reached();
-                    return new Found(replica.store().estimate(span(ask.from(), ask.to()), replica.nowMillis()), index);
-                },
-                unused -> {});
-        return found.<Reply>map(counted -> new ScanServer.Counted(
-                        ask.correlation(),
-                        counted.estimate().keys(),
-                        counted.estimate().bytes(),
-                        counted.estimate().exact(),
-                        counted.index()))
-                .orElseGet(() -> notHere(ask, replica));
+    private Reply count(ScanServer.Count request, LocalReplica replica) {
+        return replica.read(
+                        request.level(),
+                        leased -> {
+                            var estimate = replica.store().estimate(request.span(), replica.nowMillis());
+                            return new CountAnswer.Counted(estimate, replica.newestIndex());
+                        },
+                        unused -> {})
+                .<Reply>map(ScanServer.Counted::new)
+                .orElseGet(() -> new ScanServer.NotHere(replica.primary()));
     }
 
-    private ScanServer.NotHere notHere(ScanServer.Ask ask, LocalReplica replica) {
-        return new ScanServer.NotHere(
-                ask.correlation(), replica.primary().map(NodeId::value).orElse(null));
-    }
-
-    private static ScanServer.Rows rows(ScanServer.ScanAsk ask, ReplicaStore.Page page, Moment moment) {
-        var mark = moment.view().mark();
-        int count = page.rows().size();
-        var keys = new ArrayList<byte[]>(count);
-        var names = ask.everything() ? new ArrayList<byte[]>(count) : null;
-        var values = new ArrayList<byte[]>(count);
-        long[] versions = new long[count];
-        long[] expiries = new long[count];
-        long[] fields = new long[count];
-        for (int i = 0; i < count; i++) {
-            var row = page.rows().get(i);
-            keys.add(row.key().toByteArray());
-            if (names != null) {
-                names.add(row.field() == null ? null : row.field().toByteArray());
-            }
-            values.add(row.value().bytes());
-            versions[i] = row.value().version();
-            expiries[i] = row.value().expiresAtMillis();
-            fields[i] = row.value().fields();
+    private static Predicate<ByteString> wanted(ByteString tag) {
+        if (tag == null) {
+            return key -> true;
         }
-        return new ScanServer.Rows(
-                ask.correlation(),
-                keys,
-                names,
-                values,
-                versions,
-                expiries,
-                fields,
-                page.next() == null ? null : page.next().toByteArray(),
-                moment.number(),
-                mark.getAppliedIndex(),
-                mark.getAppliedTerm(),
-                mark.getTimestampMillis());
-    }
-
-    private static Predicate<ByteString> wanted(byte[] tag) {
-        return tag == null
-                ? key -> true
-                : key -> KeyHash.tagOf(key.toByteArray())
-                        .filter(own -> Arrays.equals(own, tag))
-                        .isPresent();
-    }
-
-    private static KeySpan span(byte[] from, byte[] to) {
-        return new KeySpan(ByteString.copyFrom(from), ByteString.copyFrom(to));
+        byte[] wanted = tag.toByteArray();
+        return key -> KeyHash.tagOf(key.toByteArray())
+                .filter(own -> Arrays.equals(own, wanted))
+                .isPresent();
     }
 }

@@ -12,7 +12,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
- * The open scans of a node. Each scan has a snapshot of a replica ({@link Moment}), which uses disk space while it is open. So
+ * The open scans of a node. Each scan has a snapshot of a replica ({@link Snapshot}), which uses disk space while it is open. So
  * the number of snapshots is limited: a new one replaces the one that was unused for longest, and a snapshot that is unused for a
  * while is closed. A snapshot has one user at a time. Thread-safe.
  *
@@ -24,7 +24,7 @@ final class OpenScans {
     static final Duration KEEP_FINISHED = Duration.ofSeconds(5);
 
     /** The snapshot of a scan, or the place that is reserved for it. Its user must give it back or end it. */
-    static final class Moment {
+    static final class Snapshot {
         private final long number;
         private final PartitionId partition;
         /** Null until its user has opened it. Only the current user accesses it. */
@@ -39,7 +39,7 @@ final class OpenScans {
 
         private long keptUntilNanos;
 
-        private Moment(long number, PartitionId partition) {
+        private Snapshot(long number, PartitionId partition) {
             this.number = number;
             this.partition = partition;
         }
@@ -60,7 +60,7 @@ final class OpenScans {
     /** The result of a request for a snapshot. */
     sealed interface Taken {
         /** The caller has the snapshot now, and must give it back or end it. */
-        record Yours(Moment moment) implements Taken {}
+        record Yours(Snapshot snapshot) implements Taken {}
 
         /** The requested snapshot is in use. For a new one: there is no place, because all snapshots are in use. */
         enum InUse implements Taken {
@@ -77,7 +77,7 @@ final class OpenScans {
     private final long keepNanos;
     private final LongSupplier nanoTime;
     /** The snapshots by number. Among those that are not in use, the one that was unused for longest is first. */
-    private final Map<Long, Moment> moments = new LinkedHashMap<>();
+    private final Map<Long, Snapshot> snapshots = new LinkedHashMap<>();
     /** Starts at random, so that snapshots of an earlier process are not mistaken for new ones. */
     private long lastNumber = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE / 2);
 
@@ -89,103 +89,104 @@ final class OpenScans {
 
     /** Reserves a place for a new snapshot, which the caller then takes. This may close another snapshot. */
     synchronized Taken open(PartitionId partition) {
-        if (moments.size() >= max) {
-            var unused = oldest(moment -> moment.finished && !moment.inUse).or(() -> oldest(moment -> !moment.inUse));
+        if (snapshots.size() >= max) {
+            var unused = oldest(snapshot -> snapshot.finished && !snapshot.inUse)
+                    .or(() -> oldest(snapshot -> !snapshot.inUse));
             if (unused.isEmpty()) {
                 return Taken.InUse.INSTANCE;
             }
             end(unused.get());
         }
-        var moment = new Moment(++lastNumber, partition);
-        moments.put(moment.number, moment);
-        return new Taken.Yours(moment);
+        var snapshot = new Snapshot(++lastNumber, partition);
+        snapshots.put(snapshot.number, snapshot);
+        return new Taken.Yours(snapshot);
     }
 
     /** Takes a snapshot that was given back. */
     synchronized Taken take(long number, PartitionId partition) {
-        var moment = moments.get(number);
-        if (moment == null || !moment.partition.equals(partition)) {
+        var snapshot = snapshots.get(number);
+        if (snapshot == null || !snapshot.partition.equals(partition)) {
             return Taken.Gone.INSTANCE;
         }
-        if (moment.inUse) {
+        if (snapshot.inUse) {
             return Taken.InUse.INSTANCE;
         }
-        moment.inUse = true;
-        return new Taken.Yours(moment);
+        snapshot.inUse = true;
+        return new Taken.Yours(snapshot);
     }
 
     /** Gives a snapshot back, so that it can be taken again later. */
-    synchronized void giveBack(Moment moment) {
-        moment.finished = false;
-        keep(moment, keepNanos);
+    synchronized void giveBack(Snapshot snapshot) {
+        snapshot.finished = false;
+        keep(snapshot, keepNanos);
     }
 
     /** Gives a snapshot back after its last page. It is kept for a short time. */
-    synchronized void finish(Moment moment) {
-        moment.finished = true;
-        keep(moment, Math.min(keepNanos, KEEP_FINISHED.toNanos()));
+    synchronized void finish(Snapshot snapshot) {
+        snapshot.finished = true;
+        keep(snapshot, Math.min(keepNanos, KEEP_FINISHED.toNanos()));
     }
 
-    private void keep(Moment moment, long nanos) {
-        moment.inUse = false;
-        if (moment.over) {
-            close(moment);
+    private void keep(Snapshot snapshot, long nanos) {
+        snapshot.inUse = false;
+        if (snapshot.over) {
+            close(snapshot);
         } else {
-            moment.keptUntilNanos = nanoTime.getAsLong() + nanos;
-            moments.remove(moment.number);
-            moments.put(moment.number, moment);
+            snapshot.keptUntilNanos = nanoTime.getAsLong() + nanos;
+            snapshots.remove(snapshot.number);
+            snapshots.put(snapshot.number, snapshot);
         }
     }
 
     /** Closes a snapshot that the caller uses, or that is not in use. */
-    synchronized void end(Moment moment) {
-        moments.remove(moment.number);
-        close(moment);
+    synchronized void end(Snapshot snapshot) {
+        snapshots.remove(snapshot.number);
+        close(snapshot);
     }
 
     /** Closes a snapshot by its number, if it exists. If it is in use, it is closed when it is given back. */
     synchronized void giveUp(long number, PartitionId partition) {
-        endAll(moment -> moment.number == number && moment.partition.equals(partition));
+        endAll(snapshot -> snapshot.number == number && snapshot.partition.equals(partition));
     }
 
     synchronized void endAllOf(PartitionId partition) {
-        endAll(moment -> moment.partition.equals(partition));
+        endAll(snapshot -> snapshot.partition.equals(partition));
     }
 
     synchronized void endAll() {
-        endAll(moment -> true);
+        endAll(snapshot -> true);
     }
 
     synchronized void endUnused() {
         long now = nanoTime.getAsLong();
-        endAll(moment -> !moment.inUse && moment.keptUntilNanos - now <= 0);
+        endAll(snapshot -> !snapshot.inUse && snapshot.keptUntilNanos - now <= 0);
     }
 
     synchronized int size() {
-        return moments.size();
+        return snapshots.size();
     }
 
-    private Optional<Moment> oldest(Predicate<Moment> which) {
-        return moments.values().stream().filter(which).findFirst();
+    private Optional<Snapshot> oldest(Predicate<Snapshot> which) {
+        return snapshots.values().stream().filter(which).findFirst();
     }
 
-    private void endAll(Predicate<Moment> which) {
-        for (var moment : new ArrayList<>(moments.values())) {
-            if (which.test(moment)) {
-                moments.remove(moment.number);
-                if (moment.inUse) {
-                    moment.over = true;
+    private void endAll(Predicate<Snapshot> which) {
+        for (var snapshot : new ArrayList<>(snapshots.values())) {
+            if (which.test(snapshot)) {
+                snapshots.remove(snapshot.number);
+                if (snapshot.inUse) {
+                    snapshot.over = true;
                 } else {
-                    close(moment);
+                    close(snapshot);
                 }
             }
         }
     }
 
-    private static void close(Moment moment) {
-        if (moment.view != null) {
-            moment.view.close();
-            moment.view = null;
+    private static void close(Snapshot snapshot) {
+        if (snapshot.view != null) {
+            snapshot.view.close();
+            snapshot.view = null;
         }
     }
 }

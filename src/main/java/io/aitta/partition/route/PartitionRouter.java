@@ -9,8 +9,10 @@ import io.aitta.partition.Placements;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaRefs;
 import io.aitta.partition.ReplicaWire;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.store.StoreException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -18,12 +20,13 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiPredicate;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sends this node's requests to the replicas of partitions, and receives the answers. If a replica of this node may answer a
@@ -33,6 +36,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  * <p>Only the router's actor completes requests that were sent, so nothing is answered twice.
  */
 public final class PartitionRouter implements PartitionAccess {
+    private static final Logger log = LoggerFactory.getLogger(PartitionRouter.class);
+
     private static final Duration SWEEP = Duration.ofMillis(50);
     /** How long to wait after the deadline for the replica's own refusal, which explains more than a timeout. */
     private static final long GRACE_NANOS = Duration.ofMillis(100).toNanos();
@@ -54,13 +59,19 @@ public final class PartitionRouter implements PartitionAccess {
     private volatile ActorRef<Replica.Answer> actor;
 
     public PartitionRouter(
-            NodeId self, LocalReplicas replicas, NodeDirectory directory, Placements placements, ReplicaRefs refs) {
+            NodeId self,
+            LocalReplicas replicas,
+            NodeDirectory directory,
+            Placements placements,
+            ReplicaRefs refs,
+            LocalScans localScans,
+            NodeCalls calls) {
         this.self = self;
         this.replicas = replicas;
         this.directory = directory;
         this.placements = placements;
         this.refs = refs;
-        this.scans = new ScanRouter(self, replicas, directory, placements, this);
+        this.scans = new ScanRouter(self, replicas, localScans, calls, placements, this);
         replicas.onLost(this::nodeLost);
     }
 
@@ -107,10 +118,8 @@ public final class PartitionRouter implements PartitionAccess {
         var writes = new Waiting.Writes(partition, nowNanos(), deadlineNanos, operations.size(), observer);
         boolean fast = acknowledgement == Acknowledgement.FAST;
         send(writes, route(partition), (group, to) -> {
-            var write = new Replica.Write(group, 0, fast, remainingMillis(deadlineNanos), actor, 0, operations);
-            // Messages within one node are not serialized, so they need no size limit.
-            int maxBytes = writes.sentTo.equals(self) ? Integer.MAX_VALUE : ReplicaWire.MESSAGE_BYTES;
-            write.parts(maxBytes).forEach(to::tell);
+            var write = new Replica.Write(group, 0, fast, writes.begunNanos, deadlineNanos, actor, 0, operations);
+            write.parts(mostBytesTo(writes.sentTo)).forEach(to::tell);
         });
     }
 
@@ -122,13 +131,13 @@ public final class PartitionRouter implements PartitionAccess {
 
     @Override
     public CompletionStage<ChangesAnswer> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String moment, long deadlineNanos) {
-        return scans.changes(partition, afterIndex, maxBytes, moment, deadlineNanos);
+            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
+        return scans.changes(partition, afterIndex, maxBytes, snapshot, deadlineNanos);
     }
 
     @Override
-    public void giveUp(PartitionId partition, String moment) {
-        scans.giveUp(partition, moment);
+    public void giveUp(PartitionId partition, String snapshot) {
+        scans.giveUp(partition, snapshot);
     }
 
     @Override
@@ -137,20 +146,20 @@ public final class PartitionRouter implements PartitionAccess {
         return scans.count(partition, span, level, deadlineNanos);
     }
 
-    /** The router for scans and counts. */
-    public ScanRouter scans() {
-        return scans;
-    }
-
     @Override
     public CompletionStage<GetAnswer> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
         var local = replicas.get(partition);
         if (local != null) {
-            var reading = local.read(gets, level);
-            if (reading.isPresent()) {
-                return CompletableFuture.completedFuture(new GetAnswer.Found(
-                        reading.get().outcomes(), reading.get().index()));
+            try {
+                var reading = local.read(gets, level);
+                if (reading.isPresent()) {
+                    return CompletableFuture.completedFuture(new GetAnswer.Found(
+                            reading.get().outcomes(), reading.get().index()));
+                }
+            } catch (StoreException failure) {
+                log.warn("A read of {} failed", partition, failure);
+                return CompletableFuture.completedFuture(new GetAnswer.Refused(local.unreadable(failure)));
             }
         }
         var read = new Waiting.Read(partition, nowNanos(), deadlineNanos, gets, level);
@@ -164,11 +173,17 @@ public final class PartitionRouter implements PartitionAccess {
                 routeRead(read.partition, read.level),
                 (correlation, to) -> to.tell(new Replica.Read(
                         read.level,
-                        remainingMillis(read.deadlineNanos),
+                        nowNanos(),
+                        read.deadlineNanos,
                         actor,
                         correlation,
                         0,
-                        List.copyOf(read.rest()))));
+                        read.rest(mostBytesTo(read.sentTo)))));
+    }
+
+    /** The maximum size of a message. Within one node, messages are not serialized, so they have no limit. */
+    private int mostBytesTo(NodeId node) {
+        return node.equals(self) ? Integer.MAX_VALUE : ReplicaWire.MESSAGE_BYTES;
     }
 
     private interface Sender {
@@ -190,7 +205,7 @@ public final class PartitionRouter implements PartitionAccess {
         request.sentTo = node;
         waiting.put(correlation, request);
         var local = node.equals(self) ? replicas.get(request.partition) : null;
-        sender.send(correlation, local != null ? local.front()::tell : refs.of(request.partition, node));
+        sender.send(correlation, local != null ? local.actor()::tell : refs.of(request.partition, node));
         if (!isReachable(node)) {
             // The node was lost after it was chosen, possibly after its other waiting requests were answered.
             nodeLost(node);
@@ -252,10 +267,6 @@ public final class PartitionRouter implements PartitionAccess {
 
     private boolean isReachable(NodeId node) {
         return node.equals(self) || directory.isReachable(node);
-    }
-
-    private long remainingMillis(long deadlineNanos) {
-        return Math.max(1, TimeUnit.NANOSECONDS.toMillis(deadlineNanos - nowNanos()));
     }
 
     // ---- answers ------------------------------------------------------------------------------------------------

@@ -1,20 +1,23 @@
 package io.aitta.partition.route;
 
 import io.aitta.config.CborMessage;
+import io.aitta.core.NodeId;
+import io.aitta.core.PartitionId;
+import io.aitta.core.kv.KeySpan;
+import io.aitta.partition.PartitionAccess.ChangesAnswer;
+import io.aitta.partition.PartitionAccess.CountAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
-import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.ScanAnswer;
+import io.aitta.partition.PartitionAccess.ScanQuery;
 import java.time.Duration;
-import java.util.List;
-import java.util.function.Consumer;
+import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/**
- * Receives the scans and counts that other nodes request from this node's replicas, and the answers to this node's own
- * requests. {@link LocalScans} does the reading.
- */
+/** Receives the scans and counts that other nodes request from this node's replicas. {@link LocalScans} does the reading. */
 public final class ScanServer {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
     public static final String NAME = "scan-server";
@@ -23,156 +26,104 @@ public final class ScanServer {
 
     public sealed interface Command {}
 
+    /** The name of a snapshot, by which its node is found again. */
+    record SnapshotId(NodeId node, long number) {
+        /** Node ids cannot contain it. */
+        private static final char SEPARATOR = '/';
+
+        static Optional<SnapshotId> parse(String text) {
+            int separator = text.indexOf(SEPARATOR);
+            try {
+                return Optional.of(new SnapshotId(
+                        new NodeId(text.substring(0, separator)), Long.parseLong(text.substring(separator + 1))));
+            } catch (RuntimeException noId) {
+                return Optional.empty();
+            }
+        }
+
+        @Override
+        public String toString() {
+            return node.value() + SEPARATOR + number;
+        }
+    }
+
     /** A question for one replica. */
-    sealed interface Ask extends Command, CborMessage {
-        String partition();
+    sealed interface Request extends Command, CborMessage {
+        PartitionId partition();
 
-        Level level();
+        ReadLevel level();
 
-        long correlation();
-
+        /** Null if this node itself asks. */
         ActorRef<Reply> replyTo();
 
         /** The number of the snapshot to use; 0: take a new one, for which the replica must satisfy the level. */
-        default long moment() {
+        default long snapshot() {
             return 0;
         }
     }
 
-    /**
-     * @param tag null: all keys
-     * @param after null: from the beginning
-     * @param moment the snapshot to use; 0: take a new one, for which the replica must satisfy the level
-     */
-    record ScanAsk(
-            String partition,
-            Level level,
-            byte[] from,
-            byte[] to,
-            byte[] tag,
-            byte[] after,
-            int maxRows,
-            int maxBytes,
-            boolean keysOnly,
-            boolean everything,
-            long moment,
-            long correlation,
-            ActorRef<Reply> replyTo)
-            implements Ask {}
+    record Scan(PartitionId partition, ReadLevel level, ScanQuery query, long snapshot, ActorRef<Reply> replyTo)
+            implements Request {}
 
     /** Asks for the changes up to a snapshot. */
-    record ChangesAsk(
-            String partition,
-            Level level,
-            long after,
-            int maxBytes,
-            long moment,
-            long correlation,
-            ActorRef<Reply> replyTo)
-            implements Ask {}
+    record ReadChanges(
+            PartitionId partition, ReadLevel level, long after, int maxBytes, long snapshot, ActorRef<Reply> replyTo)
+            implements Request {}
 
-    record CountAsk(String partition, Level level, byte[] from, byte[] to, long correlation, ActorRef<Reply> replyTo)
-            implements Ask {}
+    record Count(PartitionId partition, ReadLevel level, KeySpan span, ActorRef<Reply> replyTo) implements Request {}
 
     /** The snapshot is no longer needed. */
-    record GiveUp(String partition, long moment) implements Command, CborMessage {}
+    record GiveUp(PartitionId partition, long snapshot) implements Command, CborMessage {}
 
     private enum Sweep implements Command {
         INSTANCE
     }
 
-    /** A {@link ReadLevel} in a message between nodes. */
-    record Level(boolean strong, long index, long maxStalenessMillis) {
-        static Level of(ReadLevel level) {
-            if (level instanceof ReadLevel.Session session) {
-                return new Level(false, session.index(), 0);
-            }
-            return level instanceof ReadLevel.Eventual eventual
-                    ? new Level(false, 0, eventual.maxStalenessMillis())
-                    : new Level(true, 0, 0);
-        }
+    /** An answer to a {@link Request}. */
+    sealed interface Reply extends CborMessage {}
 
-        ReadLevel toReadLevel() {
-            if (strong) {
-                return ReadLevel.STRONG;
-            }
-            return index > 0 ? new ReadLevel.Session(index) : new ReadLevel.Eventual(maxStalenessMillis);
-        }
-    }
+    record Rows(ScanAnswer.Page page) implements Reply {}
 
-    /** An answer to an {@link Ask}. */
-    sealed interface Reply extends Command, CborMessage {
-        long correlation();
-    }
+    /** @param page empty: some of the changes are no longer kept */
+    record ChangedRows(Optional<ChangesAnswer.Page> page) implements Reply {}
 
-    /**
-     * Rows of a scan, stored as columns, because field names in each row would need more space than most rows.
-     *
-     * @param names names of hash fields, null for a key's own row; null if there are no hash fields
-     * @param next null if no rows follow; the snapshot is then kept only in case this page is requested again
-     */
-    record Rows(
-            long correlation,
-            List<byte[]> keys,
-            List<byte[]> names,
-            List<byte[]> values,
-            long[] versions,
-            long[] expiries,
-            long[] fields,
-            byte[] next,
-            long moment,
-            long index,
-            long term,
-            long timestampMillis)
-            implements Reply {}
-
-    /**
-     * @param changes encoded by {@link io.aitta.partition.ChangesCodec}; null: some of them are no longer kept
-     * @param last whether no changes follow; the snapshot is then kept only in case these are requested again
-     */
-    record ChangedRows(
-            long correlation, byte[] changes, boolean last, long moment, long index, long term, long timestampMillis)
-            implements Reply {}
-
-    record Counted(long correlation, long keys, long bytes, boolean exact, long index) implements Reply {}
+    record Counted(CountAnswer.Counted count) implements Reply {}
 
     /**
      * No replica here may answer at this level.
      *
-     * @param primary the primary that this node knows; null if it knows none
+     * @param primary the primary that this node knows
      */
-    record NotHere(long correlation, String primary) implements Reply {}
+    record NotHere(Optional<NodeId> primary) implements Reply {}
 
     /** The snapshot is closed. */
-    record Gone(long correlation) implements Reply {}
+    record Gone() implements Reply {}
 
-    record Refused(long correlation, Reason reason, String message) implements Reply {}
+    record Refused(Refusal refusal) implements Reply {}
 
     private ScanServer() {}
 
-    /** @param replies receives the answers of other nodes; must not block */
-    static Behavior<Command> create(LocalScans scans, OpenScans moments, Consumer<Reply> replies) {
+    public static Behavior<Command> create(LocalScans scans) {
         return Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(Sweep.INSTANCE, SWEEP);
-            return Behaviors.receive(
-                    (context, command) -> {
-                        if (command instanceof Ask ask) {
-                            scans.answer(ask, ask.replyTo()::tell);
-                        } else if (command instanceof Reply reply) {
-                            replies.accept(reply);
-                        } else if (command instanceof GiveUp giveUp) {
-                            scans.giveUp(giveUp);
-                        } else {
-                            moments.endUnused();
-                        }
+            return Behaviors.receive(Command.class)
+                    .onMessage(Request.class, request -> {
+                        scans.answer(request, request.replyTo()::tell);
                         return Behaviors.same();
-                    },
-                    (context, signal) -> {
-                        if (signal instanceof PostStop) {
-                            moments.endAll();
-                        }
+                    })
+                    .onMessage(GiveUp.class, giveUp -> {
+                        scans.openScans().giveUp(giveUp.snapshot(), giveUp.partition());
                         return Behaviors.same();
-                    });
+                    })
+                    .onMessageEquals(Sweep.INSTANCE, () -> {
+                        scans.openScans().endUnused();
+                        return Behaviors.same();
+                    })
+                    .onSignal(PostStop.class, stop -> {
+                        scans.openScans().endAll();
+                        return Behaviors.same();
+                    })
+                    .build();
         });
     }
 }

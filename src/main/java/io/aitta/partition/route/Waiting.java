@@ -53,7 +53,7 @@ abstract class Waiting {
     /** The number of positions in this request. */
     abstract int count();
 
-    /** A read. An answer that is too large for one message arrives in parts. */
+    /** A read. If its keys or their values are too large for one message, it is done in parts. */
     static final class Read extends Waiting {
         final CompletableFuture<GetAnswer> answer = new CompletableFuture<>();
         final ReadLevel level;
@@ -72,9 +72,19 @@ abstract class Waiting {
             return 1;
         }
 
-        /** The gets whose outcomes are still missing. */
-        List<GetOperation> rest() {
-            return gets.subList(outcomes.size(), gets.size());
+        /** The next gets whose outcomes are missing. A single one may be larger than {@code maxBytes}. */
+        List<GetOperation> rest(int maxBytes) {
+            int begin = outcomes.size();
+            int end = begin;
+            long bytes = 0;
+            while (end < gets.size()) {
+                bytes += gets.get(end).getSerializedSize();
+                if (bytes > maxBytes && end > begin) {
+                    break;
+                }
+                end++;
+            }
+            return List.copyOf(gets.subList(begin, end));
         }
 
         /** @return whether it is complete */

@@ -1,5 +1,6 @@
 package io.aitta.partition.watch;
 
+import io.aitta.config.CborMessage;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.partition.PartitionAccess;
@@ -14,7 +15,7 @@ import java.util.function.Consumer;
  * timer nor a thread. A caller that no longer needs the answer withdraws the question. Thread-safe.
  */
 public interface ChangeAccess {
-    sealed interface Answer {
+    sealed interface Answer extends CborMessage {
         /** The changes. Without entries nothing has changed in the span, but {@code afterIndex} moves on. */
         record Changed(ReplicaStore.Changes changes) implements Answer {}
 

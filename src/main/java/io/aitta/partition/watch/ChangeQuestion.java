@@ -10,7 +10,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 final class ChangeQuestion implements ChangeAccess.Asked {
     /** A value of {@link #after} that asks for the partition's current index. */
-    static final long WHERE = -1;
+    static final long INDEX_ONLY = -1;
 
     final KeySpan span;
     final int maxBytes;

@@ -15,7 +15,7 @@ public final class ChangeRouter implements ChangeAccess {
 
     @Override
     public Asked where(PartitionId partition, Consumer<Answer> then) {
-        return ask(partition, new ChangeQuestion(ChangeQuestion.WHERE, KeySpan.ALL, 0, false, then));
+        return ask(partition, new ChangeQuestion(ChangeQuestion.INDEX_ONLY, KeySpan.ALL, 0, false, then));
     }
 
     @Override

@@ -1,16 +1,15 @@
 package io.aitta.partition.watch;
 
-import com.google.protobuf.ByteString;
 import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
-import io.aitta.partition.ChangesCodec;
 import io.aitta.partition.LocalReplicas;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.Placements;
-import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.partition.peer.NodeCalls;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -31,9 +30,6 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
     public static final String NAME = "change-server";
 
-    /** The maximum size of one piece of an answer to another node. It is well below the maximum frame size. */
-    static final int PIECE_BYTES = 512 << 10;
-
     public sealed interface Command {}
 
     /** A question of this node. */
@@ -48,49 +44,35 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     record Idle(PartitionId partition, long asked) implements Command {}
 
     /**
-     * A question from another node, which this node's own replica must answer. It replaces the sender's earlier waiting
-     * question, and is dropped when the sender terminates.
+     * A question from another node, which this node's own replica must answer. If it cannot, it refuses, and another node should
+     * be asked.
      *
-     * @param after {@link ChangeQuestion#WHERE} asks for the replica's present index
+     * @param after {@link ChangeQuestion#INDEX_ONLY} asks for the replica's present index
+     * @param waiting whether to wait for changes, for {@link Timeouts#silence} at most
      */
     record Pull(
-            String partition,
-            long pull,
+            PartitionId partition,
             long after,
-            byte[] from,
-            byte[] to,
+            KeySpan span,
             int maxBytes,
             boolean waiting,
-            ActorRef<Reply> replyTo)
+            ActorRef<ChangeAccess.Answer> replyTo)
             implements Command, CborMessage {}
 
-    sealed interface Reply extends CborMessage {
-        long pull();
-    }
-
-    record Stands(long pull, long oldestAfter, long index) implements Reply {}
-
-    /** A piece of encoded {@link ChangesCodec changes}; they come in order. */
-    record Piece(long pull, int number, boolean last, byte[] bytes) implements Reply {}
-
-    /** This node cannot answer. Another one should be asked. */
-    record Unable(long pull, String reason) implements Reply {}
-
     /** The services that all tails of a node use. */
-    record Wiring(
-            NodeId self, LocalReplicas replicas, Placements placements, NodeDirectory directory, Patience patience) {}
+    record Wiring(NodeId self, LocalReplicas replicas, Placements placements, NodeCalls calls, Timeouts timeouts) {}
 
     /**
      * The timeouts of a tail.
      *
      * @param tick interval between checks for stuck questions
      * @param lag how long this node's replica may lag behind a question before another replica is asked
-     * @param silence time after which an unanswered question to another node is repeated
+     * @param silence time after which an unanswered question to another node is repeated; the same on all nodes
      * @param giveUp time without any answering replica after which questions are refused
      * @param idle time without questions after which a tail is stopped
      */
-    record Patience(Duration tick, Duration lag, Duration silence, Duration giveUp, Duration idle) {
-        static final Patience NORMAL = new Patience(
+    record Timeouts(Duration tick, Duration lag, Duration silence, Duration giveUp, Duration idle) {
+        static final Timeouts NORMAL = new Timeouts(
                 Duration.ofMillis(500),
                 Duration.ofSeconds(1),
                 Duration.ofSeconds(3),
@@ -109,15 +91,13 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
 
     private final Wiring wiring;
     private final Map<PartitionId, Child> children = new HashMap<>();
-    /** Questions of other nodes, by sender. */
-    private final Map<ActorRef<Reply>, ChangeQuestion> waiting = new HashMap<>();
 
     public static Behavior<Command> create(
-            NodeId self, LocalReplicas replicas, NodeDirectory directory, Placements placements) {
+            NodeId self, LocalReplicas replicas, NodeCalls calls, Placements placements) {
         return Behaviors.setup(context -> {
             var me = context.getSelf();
             replicas.onLost(node -> me.tell(Review.INSTANCE));
-            return new ChangeServer(context, new Wiring(self, replicas, placements, directory, Patience.NORMAL));
+            return new ChangeServer(context, new Wiring(self, replicas, placements, calls, Timeouts.NORMAL));
         });
     }
 
@@ -177,57 +157,33 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     // ---- for other nodes ----------------------------------------------------------------------------------------
 
     private Behavior<Command> onPull(Pull pull) {
-        var partition = PartitionId.parse(pull.partition());
-        var replica = wiring.replicas().get(partition);
+        var replica = wiring.replicas().get(pull.partition());
         if (replica == null) {
-            pull.replyTo().tell(new Unable(pull.pull(), "there is no replica of " + partition + " here"));
-            return this;
-        }
-        if (pull.after() > replica.reached()) {
-            pull.replyTo().tell(new Unable(pull.pull(), "this replica has not yet applied log entry " + pull.after()));
-            return this;
-        }
-        var span = new KeySpan(ByteString.copyFrom(pull.from()), ByteString.copyFrom(pull.to()));
-        var question = new ChangeQuestion(
-                pull.after(), span, pull.maxBytes(), true, answer -> reply(pull.pull(), answer, pull.replyTo()));
-        if (pull.waiting()) {
-            var before = waiting.put(pull.replyTo(), question);
-            if (before == null) {
-                getContext().watch(pull.replyTo());
-            } else {
-                before.withdraw();
-            }
-            child(partition).tell(new ChangeTail.Ask(question));
+            refuse(pull, "there is no replica of " + pull.partition() + " here");
+        } else if (pull.after() > replica.appliedIndex()) {
+            refuse(pull, "this replica has not yet applied log entry " + pull.after());
         } else {
-            child(partition).tell(new ChangeTail.Look(question));
+            var question = new ChangeQuestion(pull.after(), pull.span(), pull.maxBytes(), true, pull.replyTo()::tell);
+            var tail = child(pull.partition());
+            if (pull.waiting()) {
+                tail.tell(new ChangeTail.Ask(question));
+                // By then, the other node no longer waits for the answer, and has asked again.
+                var system = getContext().getSystem();
+                system.scheduler()
+                        .scheduleOnce(wiring.timeouts().silence(), question::withdraw, system.executionContext());
+            } else {
+                tail.tell(new ChangeTail.Look(question));
+            }
         }
         return this;
+    }
+
+    private static void refuse(Pull pull, String message) {
+        pull.replyTo().tell(new ChangeAccess.Answer.Refused(new Refusal(Reason.TOO_STALE, message)));
     }
 
     private Behavior<Command> onTerminated(Terminated terminated) {
         children.values().removeIf(child -> child.tail.equals(terminated.getRef()));
-        waiting.entrySet().removeIf(entry -> {
-            boolean gone = entry.getKey().equals(terminated.getRef());
-            if (gone) {
-                entry.getValue().withdraw();
-            }
-            return gone;
-        });
         return this;
-    }
-
-    private static void reply(long pull, ChangeAccess.Answer answer, ActorRef<Reply> to) {
-        if (answer instanceof ChangeAccess.Answer.Kept kept) {
-            to.tell(new Stands(pull, kept.oldestAfter(), kept.index()));
-        } else if (answer instanceof ChangeAccess.Answer.Refused refused) {
-            to.tell(new Unable(pull, refused.refusal().message()));
-        } else if (answer instanceof ChangeAccess.Answer.Changed changed) {
-            var bytes = ChangesCodec.encode(changed.changes());
-            int number = 0;
-            for (int at = 0; at < bytes.length; at += PIECE_BYTES) {
-                int end = Math.min(bytes.length, at + PIECE_BYTES);
-                to.tell(new Piece(pull, number++, end == bytes.length, Arrays.copyOfRange(bytes, at, end)));
-            }
-        }
     }
 }

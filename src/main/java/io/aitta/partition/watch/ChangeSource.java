@@ -13,16 +13,13 @@ interface ChangeSource {
      * Reads the changes that exist now, without waiting for more. Answered by {@link ChangeAccess.Answer.Changed}, possibly
      * without entries, or {@link ChangeAccess.Answer.Kept} if the changes are no longer kept.
      *
-     * @param after the log index after which to read; {@link ChangeQuestion#WHERE}: read no changes, and answer with the
+     * @param after the log index after which to read; {@link ChangeQuestion#INDEX_ONLY}: read no changes, and answer with the
      *     replica's current index, in {@link ChangeAccess.Answer.Kept}
      */
     void look(long after, KeySpan span, int maxBytes, Consumer<ChangeAccess.Answer> then);
 
     /** Tells the tail once when there are changes after an index. A new call replaces the one before. */
     void follow(long after);
-
-    /** Repeats questions that have waited too long for an answer. The tail calls this regularly. */
-    void tick();
 
     /** Ends the source. It sends nothing more. */
     void close();

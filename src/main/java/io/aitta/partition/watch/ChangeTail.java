@@ -53,13 +53,13 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         QUIET
     }
 
-    private record Arrived(ChangeServer.Reply reply) implements Command {}
+    /** Another node has answered, or did not in time. */
+    record Arrived(Runnable take) implements Command {}
 
     private final PartitionId id;
     private final ChangeServer.Wiring wiring;
     private final ActorRef<ChangeServer.Command> server;
     private final TimerScheduler<Command> timers;
-    private final ActorRef<ChangeServer.Reply> replies;
 
     private final ChangeWaiters waiters = new ChangeWaiters();
     /** Questions that wait until a source has told its index, or that a source is looking up. */
@@ -70,15 +70,14 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     /** Whether {@link #waiters} have an index to start from. */
     private boolean begun;
 
-    private long pullIds = System.nanoTime();
     /** The number of sources that have failed one after another. */
     private int attempts;
     /** The time since which no source has answered; 0 if one has. */
-    private long helplessSinceNanos = System.nanoTime();
+    private long noSourceSinceNanos = System.nanoTime();
     /** The time since which this node's replica lags behind a question; 0 if it does not. */
     private long laggingSinceNanos;
     /** This node's replica is not used before this time. */
-    private long distrustOwnUntilNanos = System.nanoTime();
+    private long ignoreOwnUntilNanos = System.nanoTime();
 
     /** The time of the last answer from another node. */
     private long newsNanos = System.nanoTime();
@@ -102,8 +101,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         this.wiring = wiring;
         this.server = server;
         this.timers = timers;
-        this.replies = context.messageAdapter(ChangeServer.Reply.class, Arrived::new);
-        context.setReceiveTimeout(wiring.patience().idle(), Signal.QUIET);
+        context.setReceiveTimeout(wiring.timeouts().idle(), Signal.QUIET);
     }
 
     @Override
@@ -128,15 +126,19 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         question.waitsAt(getContext().getSelf());
         findSource();
         serve(question);
-        doubt();
+        startTimerIfNeeded();
         return this;
     }
 
     /** Answers a question of another node's tail. The question waits there, not here. */
     private Behavior<Command> onLook(ChangeQuestion question) {
         asked++;
+        if (source instanceof RemoteChanges) {
+            // This node's replica may have caught up since.
+            reviewOther();
+        }
         findSource();
-        if (!(source instanceof OwnChanges)) {
+        if (!(source instanceof LocalChanges)) {
             refuse(question, Reason.TOO_STALE, "this node has no replica that is up to date");
         } else {
             guarded(() -> source.look(question.after, question.span, question.maxBytes, question::answer));
@@ -154,11 +156,11 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (question.isOver()) {
             return;
         }
-        if (question.ownOnly && !(source instanceof OwnChanges)) {
+        if (question.ownOnly && !(source instanceof LocalChanges)) {
             refuse(question, Reason.TOO_STALE, "this node has no replica that is up to date");
         } else if (source == null || !begun) {
             open.add(question);
-        } else if (question.after == ChangeQuestion.WHERE) {
+        } else if (question.after == ChangeQuestion.INDEX_ONLY) {
             lookUp(question);
         } else {
             catchUp(question);
@@ -166,10 +168,10 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     private void catchUp(ChangeQuestion question) {
-        if (waiters.size() == 0 && source instanceof OwnChanges own && own.applied() > waiters.tail()) {
+        if (waiters.size() == 0 && source instanceof LocalChanges own && own.applied() > waiters.tail()) {
             // Nobody has asked for the changes since then, so they are skipped.
             waiters.beginAt(own.applied());
-        } else if (waiters.size() == 0 && source instanceof PulledChanges pulled && isOutdated(pulled)) {
+        } else if (waiters.size() == 0 && source instanceof RemoteChanges pulled && isOutdated(pulled)) {
             begun = false;
             open.add(question);
             var node = pulled.node();
@@ -189,9 +191,9 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     /** Whether no watcher has asked for a while, so that the changes since then need not be read for all. */
-    private boolean isOutdated(PulledChanges pulled) {
+    private boolean isOutdated(RemoteChanges pulled) {
         return !pulled.isFollowing()
-                && System.nanoTime() - newsNanos > wiring.patience().lag().toNanos();
+                && System.nanoTime() - newsNanos > wiring.timeouts().lag().toNanos();
     }
 
     private void lookUp(ChangeQuestion question) {
@@ -206,7 +208,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             }
             long to = ((ChangeAccess.Answer.Changed) answer).changes().lookedAtTo();
             if (to <= question.after) {
-                useless("it has no changes after " + question.after + ", but others have reached " + waiters.tail());
+                dropSource("it has no changes after " + question.after + ", but others have reached " + waiters.tail());
                 serve(question);
                 return;
             }
@@ -231,10 +233,10 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         question.answer(new ChangeAccess.Answer.Refused(new PartitionAccess.Refusal(reason, message)));
     }
 
-    // ---- news ---------------------------------------------------------------------------------------------------
+    // ---- new changes --------------------------------------------------------------------------------------------
 
     private Behavior<Command> onMoved() {
-        if (!(source instanceof OwnChanges own)) {
+        if (!(source instanceof LocalChanges own)) {
             return this;
         }
         if (wiring.replicas().get(id) != own.replica()) {
@@ -244,7 +246,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             guarded(() -> own.look(waiters.tail(), KeySpan.ALL, READ_BYTES, this::onNews));
         }
         follow();
-        doubt();
+        startTimerIfNeeded();
         return this;
     }
 
@@ -261,76 +263,81 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     private Behavior<Command> onArrived(Arrived arrived) {
-        if (source instanceof PulledChanges pulled) {
-            pulled.take(arrived.reply());
-        }
-        doubt();
+        arrived.take().run();
+        follow();
+        startTimerIfNeeded();
         return this;
     }
 
     private void onPulled(ChangeAccess.Answer answer) {
         newsNanos = System.nanoTime();
         onNews(answer);
-        follow();
     }
 
     // ---- sources ------------------------------------------------------------------------------------------------
 
     private void findSource() {
+        if (source instanceof LocalChanges own && wiring.replicas().get(id) != own.replica()) {
+            // If nobody waited for changes, nobody was told when the replica stopped.
+            dropSource("this node's replica has stopped");
+        }
         if (source != null) {
             return;
         }
-        var own = wiring.replicas().get(id);
-        if (own != null && System.nanoTime() - distrustOwnUntilNanos >= 0) {
-            readOwn(own);
-            return;
-        }
-        var candidates = wiring.placements()
+        var others = wiring.placements()
                 .nodesFor(
                         id,
-                        node -> !node.equals(wiring.self())
-                                && wiring.directory().isReachable(node))
+                        node -> !node.equals(wiring.self()) && wiring.calls().isReachable(node))
                 .toList();
-        if (!candidates.isEmpty()) {
-            readFrom(candidates.get(attempts % candidates.size()));
+        var own = wiring.replicas().get(id);
+        if (mayRead(own) && (others.isEmpty() || hasCaughtUp(own))) {
+            readOwn(own);
+        } else if (!others.isEmpty()) {
+            readFrom(others.get(attempts % others.size()));
         }
+    }
+
+    /** Whether this node has a replica, and it has neither failed nor lagged just now. */
+    private boolean mayRead(LocalReplica own) {
+        return own != null && System.nanoTime() - ignoreOwnUntilNanos >= 0;
+    }
+
+    /**
+     * Whether this node's replica has all changes that were asked for. Before it has received its first copy it has none, and the
+     * changes of the copy may begin at any index.
+     */
+    private boolean hasCaughtUp(LocalReplica own) {
+        return own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
     }
 
     private void readOwn(LocalReplica own) {
-        var changes = new OwnChanges(wiring.self(), own, getContext().getSelf());
+        var changes = new LocalChanges(wiring.self(), own, getContext().getSelf());
         source = changes;
-        helplessSinceNanos = 0;
-        attempts = 0;
-        if (!begun) {
-            begun = true;
-            waiters.beginAt(changes.applied());
-        }
-        goOn();
+        goOn(changes.applied());
     }
 
     private void readFrom(NodeId node) {
-        var pulled = new PulledChanges(
-                id, node, wiring, getContext().getSystem(), replies, pullIds, this::onPulled, this::useless);
+        var pulled = new RemoteChanges(id, node, wiring, getContext(), this::onPulled, this::dropSource);
         source = pulled;
-        pulled.look(ChangeQuestion.WHERE, KeySpan.ALL, 0, answer -> {
+        pulled.look(ChangeQuestion.INDEX_ONLY, KeySpan.ALL, 0, answer -> {
             long index = ((ChangeAccess.Answer.Kept) answer).index();
             if (begun && index < waiters.tail()) {
-                useless("it lags behind");
+                dropSource("it lags behind");
                 return;
             }
-            helplessSinceNanos = 0;
-            attempts = 0;
             newsNanos = System.nanoTime();
-            if (!begun) {
-                begun = true;
-                waiters.beginAt(index);
-            }
-            goOn();
+            goOn(index);
         });
     }
 
-    /** Continues with a new source, and repeats all open questions. */
-    private void goOn() {
+    /** Continues with a new source, which has reached {@code index}, and repeats all open questions. */
+    private void goOn(long index) {
+        noSourceSinceNanos = 0;
+        attempts = 0;
+        if (!begun) {
+            begun = true;
+            waiters.beginAt(index);
+        }
         laggingSinceNanos = 0;
         var again = List.copyOf(open);
         open.clear();
@@ -339,12 +346,12 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     /** Drops a source that cannot answer. The next tick finds another one. */
-    private void useless(String reason) {
+    private void dropSource(String reason) {
         if (source == null) {
             return;
         }
         getContext().getLog().debug("Changes of {} are not read from {} any more: {}", id, source.node(), reason);
-        boolean own = source instanceof OwnChanges;
+        boolean own = source instanceof LocalChanges;
         leaveSource();
         if (own) {
             waiters.removeAll().forEach(question -> {
@@ -356,15 +363,12 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             });
         }
         attempts++;
-        if (helplessSinceNanos == 0) {
-            helplessSinceNanos = System.nanoTime();
+        if (noSourceSinceNanos == 0) {
+            noSourceSinceNanos = System.nanoTime();
         }
     }
 
     private void leaveSource() {
-        if (source instanceof PulledChanges pulled) {
-            pullIds = pulled.lastId();
-        }
         source.close();
         source = null;
     }
@@ -375,26 +379,26 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             read.run();
         } catch (StoreException | IllegalStateException failure) {
             getContext().getLog().warn("Reading the changes of {} failed", id, failure);
-            distrustOwnUntilNanos =
-                    System.nanoTime() + wiring.patience().silence().toNanos();
-            if (source instanceof OwnChanges) {
-                useless("its store failed");
+            ignoreOwnUntilNanos =
+                    System.nanoTime() + wiring.timeouts().silence().toNanos();
+            if (source instanceof LocalChanges) {
+                dropSource("its store failed");
             }
         }
     }
 
-    // ---- doubts -------------------------------------------------------------------------------------------------
+    // ---- stuck questions --------------------------------------------------------------------------------------------
 
     private boolean isAsked() {
         return waiters.size() > 0 || !open.isEmpty();
     }
 
     /** Starts the timer while a question may be stuck. */
-    private void doubt() {
-        boolean sure = source instanceof OwnChanges && laggingSinceNanos == 0;
+    private void startTimerIfNeeded() {
+        boolean sure = source instanceof LocalChanges && laggingSinceNanos == 0;
         if (!ticking && !sure && isAsked()) {
             ticking = true;
-            timers.startSingleTimer(Signal.TICK, wiring.patience().tick());
+            timers.startSingleTimer(Signal.TICK, wiring.timeouts().tick());
         }
     }
 
@@ -407,7 +411,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (wiring.placements().isGone(id)) {
             refuseAll(Reason.PARTITION_NOT_FOUND, "partition " + id + " was removed");
         }
-        if (source instanceof OwnChanges own) {
+        if (source instanceof LocalChanges own) {
             reviewOwn(own);
         } else if (source != null) {
             reviewOther();
@@ -415,50 +419,43 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (isAsked()) {
             findSource();
         }
-        if (source != null) {
-            source.tick();
-        }
-        boolean helpless = helplessSinceNanos != 0
-                && System.nanoTime() - helplessSinceNanos
-                        > wiring.patience().giveUp().toNanos();
-        if (helpless && isAsked()) {
+        boolean isTimedOut = noSourceSinceNanos != 0
+                && System.nanoTime() - noSourceSinceNanos
+                        > wiring.timeouts().giveUp().toNanos();
+        if (isTimedOut && isAsked()) {
             boolean exists = !wiring.placements().holdersOf(id).isEmpty();
             refuseAll(
                     exists ? Reason.NO_QUORUM : Reason.PARTITION_NOT_FOUND,
                     exists
                             ? "none of the nodes that hold " + id + " sends " + wiring.self() + " its changes"
                             : "there is no partition " + id);
-            helplessSinceNanos = System.nanoTime();
+            noSourceSinceNanos = System.nanoTime();
         }
-        doubt();
+        startTimerIfNeeded();
         return this;
     }
 
-    private void reviewOwn(OwnChanges own) {
-        if (wiring.replicas().get(id) != own.replica()) {
-            useless("this node's replica has stopped");
-        } else if (laggingSinceNanos != 0) {
+    private void reviewOwn(LocalChanges own) {
+        if (laggingSinceNanos != 0) {
             boolean lags = waiters.furthest() > own.applied();
             if (!lags) {
                 laggingSinceNanos = 0;
             } else if (System.nanoTime() - laggingSinceNanos
-                    > wiring.patience().lag().toNanos()) {
-                distrustOwnUntilNanos =
-                        System.nanoTime() + wiring.patience().lag().toNanos();
-                useless("this node's replica lags behind");
+                    > wiring.timeouts().lag().toNanos()) {
+                ignoreOwnUntilNanos =
+                        System.nanoTime() + wiring.timeouts().lag().toNanos();
+                dropSource("this node's replica lags behind");
             }
         }
     }
 
     private void reviewOther() {
         var own = wiring.replicas().get(id);
-        long needed = Math.max(waiters.tail(), waiters.furthest());
-        boolean ownWillDo =
-                own != null && begun && System.nanoTime() - distrustOwnUntilNanos >= 0 && own.reached() >= needed;
+        boolean ownWillDo = begun && mayRead(own) && hasCaughtUp(own);
         if (ownWillDo) {
             leaveSource();
-        } else if (!wiring.directory().isReachable(source.node())) {
-            useless("it cannot be reached");
+        } else if (!wiring.calls().isReachable(source.node())) {
+            dropSource("it cannot be reached");
         }
     }
 
@@ -469,7 +466,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         all.forEach(question -> refuse(question, reason, message));
     }
 
-    // ---- the end ------------------------------------------------------------------------------------------------
+    // ---- stopping -----------------------------------------------------------------------------------------------
 
     private Behavior<Command> onQuiet() {
         if (!isAsked()) {

@@ -129,7 +129,7 @@ final class ChangeWaiters {
                 && span.to().byteAt(span.from().size()) == 0;
     }
 
-    // ---- news ---------------------------------------------------------------------------------------------------
+    // ---- new changes --------------------------------------------------------------------------------------------
 
     /** @param news all changes after {@link #tail}, of any key */
     void take(Changes news) {

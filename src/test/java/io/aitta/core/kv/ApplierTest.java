@@ -3,15 +3,19 @@ package io.aitta.core.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.core.Sizes;
+import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SetOperation;
+import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
@@ -58,6 +62,28 @@ class ApplierTest {
                 .allMatch(outcome -> outcome.getRefused().getReason().equals("OVERLOADED"));
         assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(100_000 + (int) applied);
         assertThat(state.changes).hasSize((int) applied);
+    }
+
+    /** Otherwise neither a full copy nor a watcher on another node could get the changes of the entry. */
+    @Test
+    void theChangesOfAnEntryFitIntoAMessageHoweverManyTheyAre() {
+        state.revision = 1L << 40;
+        state.apply(1, setFor("a", "x".repeat(157), Long.MAX_VALUE), setFor("b", "x".repeat(98), Long.MAX_VALUE));
+        var append = TransactionWrite.newBuilder()
+                .setAppend(AppendOperation.newBuilder().setKey(bytes("b")).setMaxValueBytes(98))
+                .build();
+        for (int writes : new int[] {7_000, 10_000}) {
+            var operations = new ArrayList<>(
+                    Collections.nCopies(4_095, Operations.append(bytes("a"), ByteString.EMPTY, 0, 157, null)));
+            operations.add(transaction(List.of(), Collections.nCopies(writes, append), List.of()));
+            state.applyBatch(Batches.encode(2, operations));
+            assertThat(state.changes).hasSizeGreaterThan(3_000);
+            assertThat(StoredChanges.newBuilder()
+                            .addAllChanges(state.changes)
+                            .build()
+                            .getSerializedSize())
+                    .isLessThan(Sizes.ENTRY_CHANGES + Sizes.TRANSACTION_CHANGES);
+        }
     }
 
     @Test

@@ -23,6 +23,7 @@ import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
 import java.math.BigDecimal;
 import java.math.BigInteger;
+import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -455,7 +456,9 @@ final class ReferenceModel {
             if (!text.matches("[-+]?[0-9]+([.][0-9]+)?")) {
                 throw new RefusedByModel("NOT_A_NUMBER");
             }
-            var sum = new BigDecimal(text).add(new BigDecimal(increment.getDecimal()));
+            var sum = new BigDecimal(text)
+                    .setScale(17, RoundingMode.HALF_EVEN)
+                    .add(new BigDecimal(increment.getDecimal()));
             return sum.signum() == 0 ? "0" : sum.stripTrailingZeros().toPlainString();
         }
         if (!text.matches("-?[0-9]+") || !isWithin64Bits(new BigInteger(text))) {

@@ -3,8 +3,10 @@ package io.aitta.core.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.List;
 import java.util.Map;
@@ -172,6 +174,28 @@ class RemovalTest {
         var effects = Applier.apply(batch, 1000, 300, new SessionTable(Map.of(), 0), counting);
         assertThat(effects.writes()).hasSize(300);
         assertThat(most[0]).isLessThanOrEqualTo(64);
+    }
+
+    /** Otherwise neither a full copy nor a watcher on another node could get the changes of the entry. */
+    @Test
+    void aRemovalOfKeysWithLongNamesStopsBeforeItsChangesAreTooLarge() {
+        String longName = "x".repeat(1_000);
+        for (int i = 0; i < 3_000; i++) {
+            state.apply(1000, setFor(longName + i, 1));
+        }
+        int removed = 0;
+        while (!state.values.isEmpty()) {
+            var outcome = removeExpired(2000, 10_000).getRemoveExpired();
+            assertThat(outcome.getRemoved()).isPositive();
+            removed += outcome.getRemoved();
+            assertThat(StoredChanges.newBuilder()
+                            .addAllChanges(state.changes)
+                            .build()
+                            .getSerializedSize())
+                    .isLessThan(Sizes.ENTRY_CHANGES + Sizes.TRANSACTION_CHANGES);
+        }
+        assertThat(removed).isEqualTo(3_000);
+        assertThat(state.expiryIndex).isEmpty();
     }
 
     private Outcome removeExpired(long timestampMillis, int limit) {

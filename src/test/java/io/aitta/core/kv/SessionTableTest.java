@@ -3,12 +3,14 @@ package io.aitta.core.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import com.typesafe.config.ConfigFactory;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -22,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks what a session promises: an operation is applied once, and a retry gets the first outcome or is refused. */
 class SessionTableTest {
-    private static final SessionTable.Limits FEW = new SessionTable.Limits(3, 4, 8, 1000, 10_000);
+    private static final SessionTable.Limits FEW = new SessionTable.Limits(3, 4, 4, 8, 1000, 10_000);
 
     private final MemoryState state = new MemoryState(FEW);
 
@@ -191,7 +193,7 @@ class SessionTableTest {
 
     @Test
     void aSessionWithTooManyBytesRefusesUntilTheClientAcknowledges() {
-        var some = new MemoryState(new SessionTable.Limits(3, 100, 1000, 100, 10_000));
+        var some = new MemoryState(new SessionTable.Limits(3, 100, 100, 1000, 100, 10_000));
         some.apply(1000, getAndSet("x".repeat(60), stamp("c", 1, 1)));
         some.apply(1000, getAndSet("y".repeat(60), stamp("c", 2, 1)), getAndSet("z", stamp("c", 3, 1)));
         assertThat(reason(some, getAndSet("!", stamp("c", 4, 1)))).isEqualTo("SESSION_FULL");
@@ -221,7 +223,7 @@ class SessionTableTest {
         assertThat(version(set("k", "1", stamp("c", 1, 1)))).isEqualTo(5);
         assertThat(version(set("k", "6", stamp("c", 6, 6)))).isEqualTo(6);
 
-        var some = new MemoryState(new SessionTable.Limits(3, 100, 1000, 100, 10_000));
+        var some = new MemoryState(new SessionTable.Limits(3, 100, 100, 1000, 100, 10_000));
         some.apply(1000, Operations.set(bytes("k"), bytes("x".repeat(200)), null));
         some.apply(1000, getAndSet("y", stamp("c", 2, 1)));
         assertThat(reason(some, getAndSet("z", stamp("c", 3, 1)))).isEqualTo("SESSION_FULL");
@@ -229,9 +231,26 @@ class SessionTableTest {
                 .isTrue();
     }
 
+    /** Keys with the same hash tag are in one partition, so this can be all keys of a request. */
+    @Test
+    void aRequestWithManyKeysOfOnePartitionIsDone() {
+        var many = new MemoryState();
+        int keys = ConfigFactory.parseResources("reference.conf").getInt("aitta.limits.keys-per-request");
+        for (int sequence = 1; sequence <= 2; sequence++) {
+            var operations = new ArrayList<byte[]>();
+            for (int i = 0; i < keys; i++) {
+                operations.add(set("k" + i, "v", item("c", sequence, i, sequence)));
+            }
+            for (int from = 0; from < operations.size(); from += 4_096) {
+                var some = operations.subList(from, Math.min(from + 4_096, operations.size()));
+                assertThat(many.applyBatch(Batches.encode(1000, some))).allMatch(Outcome::hasSet, "the key was set");
+            }
+        }
+    }
+
     @Test
     void tooManyBytesOfAllSessionsForgetTheOldestSession() {
-        var some = new MemoryState(new SessionTable.Limits(100, 100, 1000, 300, 700));
+        var some = new MemoryState(new SessionTable.Limits(100, 100, 100, 1000, 300, 700));
         some.apply(1000, Operations.set(bytes("k"), bytes("x".repeat(250)), null));
         for (int i = 0; i < 4; i++) {
             some.apply(1001 + i, getAndSet("x".repeat(250), started("s" + i, 1, 100 + i)));
@@ -257,14 +276,19 @@ class SessionTableTest {
         // The outcomes are first just below the limit in bytes, then over it by a whole value. The last one uses the
         // room that is reserved for the first sequence.
         full.apply(1000, Operations.set(bytes("k"), ByteString.copyFrom(new byte[300 << 10]), null));
-        for (SessionStamp stamp : List.of(
-                stamp("c", sequence + 1, sequence),
-                stamp("c", sequence + 2, sequence),
-                item("c", sequence, 0, sequence))) {
+        for (SessionStamp stamp : List.of(stamp("c", sequence + 1, sequence), stamp("c", sequence + 2, sequence))) {
             assertThat(full.apply(1000, setBack(largest, stamp)).get(0).hasSet())
                     .isTrue();
         }
-        assertThat(reason(full, setBack(largest, item("c", sequence, 1, sequence))))
+        int items = limits.outcomesPerRequest();
+        for (int i = 1; i < items; i++) {
+            full.apply(1000, Operations.set(bytes("j"), bytes("v"), item("c", sequence, i, sequence)));
+        }
+        assertThat(full.apply(1000, setBack(largest, item("c", sequence, items, sequence)))
+                        .get(0)
+                        .hasSet())
+                .isTrue();
+        assertThat(reason(full, setBack(largest, item("c", sequence, items + 1, sequence))))
                 .isEqualTo("SESSION_FULL");
         assertThat(full.sessionRows.get(bytes("c")).getSerializedSize()).isLessThan((2 << 20) - (64 << 10));
     }

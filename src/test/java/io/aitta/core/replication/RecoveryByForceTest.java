@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 /** Checks replicas that were given up when their group was recovered by force, and are then added to the group again. */
 class RecoveryByForceTest {
     private static final NodeId E = new NodeId("e");
+    private static final Membership FIVE = Membership.ofVoters(A, B, C, D, E);
 
     /** Was the primary of term 1, and has committed entries that C never received. */
     private final Bench givenUp = Bench.primary();
@@ -84,7 +85,7 @@ class RecoveryByForceTest {
 
     @Test
     void soDoesOneThatKeepsNothingOfItsLogBelowWhatWasLost() {
-        givenUp.tell(new Input.StoreForced(index(9), term(1)));
+        givenUp.tell(new Input.StoreFlushed(index(9), term(1)));
         givenUp.persisted.add(new BinlogEvent.CheckpointTaken(index(9), term(1), index(10)));
         givenUp.restart(index(9), term(1), Bench.ABC);
         assertThat(givenUp.durable.log().base()).isEqualTo(index(9));
@@ -105,9 +106,9 @@ class RecoveryByForceTest {
         }
         talk();
         assertThat(givenUp.status().commitIndex()).isGreaterThanOrEqualTo(index(9));
-        givenUp.tell(new Input.StoreForced(index(9), term(1)));
+        givenUp.tell(new Input.StoreFlushed(index(9), term(1)));
         assertThat(givenUp.durable.checkpoint()).isEqualTo(index(6));
-        givenUp.tell(new Input.StoreForced(index(9), givenUp.durable.log().termAt(index(9))));
+        givenUp.tell(new Input.StoreFlushed(index(9), givenUp.durable.log().termAt(index(9))));
         assertThat(givenUp.durable.checkpoint()).isEqualTo(index(9));
     }
 
@@ -151,16 +152,67 @@ class RecoveryByForceTest {
 
     @Test
     void aSurvivorThatHasMoreThanTheOneThatLeadsDoesNotHoldItUp() {
-        var five = Membership.ofVoters(A, B, C, D, E);
+        var leads = lagging();
+        var more = hasMore();
+        recoverWith(leads, more);
+        // Without B, nothing of the new era can be committed. So the copy has no entry of that era.
+        more.tell(new Input.SnapshotReady(index(2), term(1), FIVE));
+        expectToGoOn(leads, more);
+    }
+
+    @Test
+    void norDoesOneWhoseLogBeginsAfterTheCopy() {
+        var leads = lagging();
+        var more = hasOnlyLaterEntries();
+        recoverWith(leads, more);
+        more.tell(new Input.SnapshotReady(index(2), term(1), FIVE));
+        expectToGoOn(leads, more);
+    }
+
+    @Test
+    void norDoesOneThatCrashesWhenItsStoreHasTheCopyAndItsLogDoesNotKnowIt() {
+        var leads = lagging();
+        var more = hasOnlyLaterEntries();
+        recoverWith(leads, more);
+        more.restart(index(2), term(1), FIVE);
+        assertThat(more.status().commitIndex()).isEqualTo(index(2));
+        // It cannot know that this copy was new enough.
+        leads.pass(1_000);
+        leads.tell(new Input.WakeUp());
+        Bench.talk(Map.of(A, leads, B, more), 100);
+        more.tell(new Input.SnapshotReady(index(2), term(1), FIVE));
+        expectToGoOn(leads, more);
+    }
+
+    /** Its log begins after the last entry of {@link #lagging}. */
+    private static Bench hasOnlyLaterEntries() {
+        var more = hasMore();
+        more.persisted.add(new BinlogEvent.CheckpointTaken(index(8), term(1), index(9)));
+        more.restart(index(8), term(1), FIVE);
+        more.pass(5_000);
+        return more;
+    }
+
+    /** Has two entries. */
+    private static Bench lagging() {
         var leads = Bench.blank(A);
-        leads.tell(new Input.Found(five));
+        leads.tell(new Input.Found(FIVE));
         leads.hear(C, append(1, 0, 0, 2));
         leads.hear(C, Bench.append(term(1), 0, index(2), term(1), List.of(), index(2)));
+        return leads;
+    }
+
+    /** Has eight entries. */
+    private static Bench hasMore() {
         var more = Bench.blank(B);
-        more.tell(new Input.Found(five));
+        more.tell(new Input.Found(FIVE));
         more.hear(C, append(1, 0, 0, 8));
         more.hear(C, Bench.append(term(1), 0, index(8), term(1), List.of(), index(8)));
         more.pass(5_000);
+        return more;
+    }
+
+    private static void recoverWith(Bench leads, Bench more) {
         for (var lost : List.of(C, D, E)) {
             leads.tell(new Input.PeerUnreachable(lost));
             more.tell(new Input.PeerUnreachable(lost));
@@ -168,12 +220,27 @@ class RecoveryByForceTest {
         leads.tell(new Input.Recover(List.of(A, B)));
         leads.tell(new Input.WakeUp());
         Bench.talk(Map.of(A, leads, B, more), 100);
-        // Without B, nothing of the new era can be committed. So the copy has no entry of that era.
         assertThat(more.effects).last().isEqualTo(new Effect.FetchSnapshot(A));
-        more.tell(new Input.SnapshotReady(index(2), term(1), five));
+    }
+
+    private static void expectToGoOn(Bench leads, Bench more) {
         Bench.talk(Map.of(A, leads, B, more), 100);
         assertThat(leads.status().commitIndex()).isEqualTo(index(4));
         assertThat(more.durable.log().lastTerm()).isEqualTo(leads.durable.log().lastTerm());
+    }
+
+    /** The old primary is still there, and the copy that it sends takes long. */
+    @Test
+    void aCopyOfWhatWasGivenUpDoesNotReplaceTheNewEra() {
+        var follower = Bench.follower(C);
+        follower.hear(A, append(1, 0, 0, 3));
+        var era = term(1).inNextEra(term(1));
+        var first = new Entry(index(4), era, Command.NOOP);
+        follower.hear(B, Bench.append(era, 0, index(3), term(1), List.of(first), index(4)));
+        assertThat(follower.status().commitIndex()).isEqualTo(index(4));
+        follower.tell(new Input.SnapshotReady(index(9), term(1), Bench.ABC));
+        assertThat(follower.effects).last().isEqualTo(new Effect.DiscardSnapshot());
+        assertThat(follower.status().commitIndex()).isEqualTo(index(4));
     }
 
     @Test
@@ -198,17 +265,16 @@ class RecoveryByForceTest {
 
     @Test
     void anotherSurvivorGoesOnWithWhatItHasIfTheLogsAgree() {
-        var five = Membership.ofVoters(A, B, C, D, E);
         var first = Bench.blank(A);
-        first.tell(new Input.Found(five));
+        first.tell(new Input.Found(FIVE));
         first.hear(C, append(1, 0, 0, 8));
         var second = Bench.blank(B);
-        second.tell(new Input.Found(five));
+        second.tell(new Input.Found(FIVE));
         second.hear(C, append(1, 0, 0, 8));
         second.hear(C, Bench.append(term(1), 0, index(8), term(1), List.of(), index(8)));
-        second.tell(new Input.StoreForced(index(8), term(1)));
+        second.tell(new Input.StoreFlushed(index(8), term(1)));
         second.persisted.add(new BinlogEvent.CheckpointTaken(index(8), term(1), index(9)));
-        second.restart(index(8), term(1), five);
+        second.restart(index(8), term(1), FIVE);
         second.pass(5_000);
         for (var lost : List.of(C, D, E)) {
             first.tell(new Input.PeerUnreachable(lost));

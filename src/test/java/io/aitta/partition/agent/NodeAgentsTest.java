@@ -151,7 +151,7 @@ class NodeAgentsTest {
     @Test
     void moreThanFitsAMessageIsAskedForInSeveral() {
         var many = new ArrayList<PartitionId>();
-        for (int i = 0; i < 2 * NodeAgent.IN_ONE_MESSAGE; i++) {
+        for (int i = 0; i < 2 * NodeAgent.MAX_PER_MESSAGE; i++) {
             many.add(new PartitionId("nowhere", 1, i));
         }
         many.add(R);

@@ -107,8 +107,8 @@ class ReplicaDigesterTest {
         n1.write(P, "planted", new byte[] {1});
         secondary.await(
                 "applied",
-                () -> secondary.replicas.get(P).reached()
-                        == (secondary == n1 ? n2 : n1).replicas.get(P).reached());
+                () -> secondary.replicas.get(P).appliedIndex()
+                        == (secondary == n1 ? n2 : n1).replicas.get(P).appliedIndex());
         Planted.value(secondary.replicas.get(P).store(), "planted", "other");
         told(n1.agents.beginDigest(N1, P, "d", LIMIT));
         told(n1.agents.beginDigest(N2, P, "d", LIMIT));

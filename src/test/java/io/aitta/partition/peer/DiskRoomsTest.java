@@ -21,35 +21,36 @@ class DiskRoomsTest {
     void aPartitionGrowsWhileAllItsNodesHaveRoom() {
         disks.heard(N1, DiskRoom.ENOUGH);
         disks.heard(new NodeId("n9"), DiskRoom.LOW);
-        assertThat(disks.whyNotToGrow(ALL)).isEmpty();
+        assertThat(disks.growthRefusal(ALL)).isEmpty();
     }
 
     @Test
     void aNodeWithLittleRoomIsSpared() {
         disks.heard(N2, DiskRoom.LOW);
-        assertThat(disks.whyNotToGrow(ALL).orElseThrow()).contains("the disk of node n2 is nearly full");
-        assertThat(disks.whyNotToGrow(new Membership(List.of(N1), List.of(N2)))).isPresent();
+        assertThat(disks.growthRefusal(ALL).orElseThrow()).contains("the disk of node n2 is nearly full");
+        assertThat(disks.growthRefusal(new Membership(List.of(N1), List.of(N2))))
+                .isPresent();
         disks.heard(N2, DiskRoom.ENOUGH);
-        assertThat(disks.whyNotToGrow(ALL)).isEmpty();
+        assertThat(disks.growthRefusal(ALL)).isEmpty();
     }
 
     @Test
     void theOthersGoOnWithoutANodeThatHasNoRoomIfTheyAreAMajority() {
         disks.heard(N2, DiskRoom.NONE);
-        assertThat(disks.whyNotToGrow(ALL)).isEmpty();
+        assertThat(disks.growthRefusal(ALL)).isEmpty();
         disks.heard(N3, DiskRoom.NONE);
-        assertThat(disks.whyNotToGrow(ALL).orElseThrow()).contains("the disk of nodes [n2, n3] is nearly full");
+        assertThat(disks.growthRefusal(ALL).orElseThrow()).contains("the disk of nodes [n2, n3] is nearly full");
         disks.heard(N3, DiskRoom.LOW);
-        assertThat(disks.whyNotToGrow(ALL)).isPresent();
-        assertThat(disks.whyNotToGrow(Membership.ofVoters(N2))).isPresent();
+        assertThat(disks.growthRefusal(ALL)).isPresent();
+        assertThat(disks.growthRefusal(Membership.ofVoters(N2))).isPresent();
     }
 
     @Test
     void whatIsNotSaidAgainIsForgotten() {
         disks.heard(N2, DiskRoom.LOW);
         now += TimeUnit.SECONDS.toNanos(4);
-        assertThat(disks.whyNotToGrow(ALL)).isPresent();
+        assertThat(disks.growthRefusal(ALL)).isPresent();
         now += TimeUnit.SECONDS.toNanos(2);
-        assertThat(disks.whyNotToGrow(ALL)).isEmpty();
+        assertThat(disks.growthRefusal(ALL)).isEmpty();
     }
 }

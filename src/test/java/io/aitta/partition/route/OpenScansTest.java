@@ -6,9 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
-import io.aitta.partition.route.OpenScans.Moment;
+import io.aitta.partition.route.OpenScans.Snapshot;
 import io.aitta.partition.route.OpenScans.Taken;
 import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.store.ContentDigest;
 import io.aitta.store.ReplicaStore;
 import java.time.Duration;
 import java.util.HashSet;
@@ -22,16 +23,16 @@ class OpenScansTest {
     private static final PartitionId OTHER = new PartitionId("t", 3, 1);
 
     private final AtomicLong now = new AtomicLong();
-    private final OpenScans moments = new OpenScans(3, Duration.ofSeconds(30), now::get);
+    private final OpenScans openScans = new OpenScans(3, Duration.ofSeconds(30), now::get);
     private final Set<FakeView> open = new HashSet<>();
 
     @Test
-    void aMomentIsInOneHandAtATime() {
-        var moment = open(PARTITION);
-        assertThat(moments.take(moment.number(), PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
-        moments.giveBack(moment);
-        assertThat(moments.take(moment.number(), OTHER)).isEqualTo(Taken.Gone.INSTANCE);
-        assertThat(moments.take(moment.number(), PARTITION)).isEqualTo(new Taken.Yours(moment));
+    void aSnapshotIsInOneHandAtATime() {
+        var snapshot = open(PARTITION);
+        assertThat(openScans.take(snapshot.number(), PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
+        openScans.giveBack(snapshot);
+        assertThat(openScans.take(snapshot.number(), OTHER)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.take(snapshot.number(), PARTITION)).isEqualTo(new Taken.Yours(snapshot));
     }
 
     @Test
@@ -39,13 +40,13 @@ class OpenScansTest {
         var first = kept(PARTITION);
         var second = kept(PARTITION);
         var third = kept(PARTITION);
-        moments.take(first.number(), PARTITION);
-        moments.giveBack(first);
+        openScans.take(first.number(), PARTITION);
+        openScans.giveBack(first);
         kept(PARTITION);
-        assertThat(moments.size()).isEqualTo(3);
-        assertThat(moments.take(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
-        assertThat(moments.take(first.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
-        assertThat(moments.take(third.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.size()).isEqualTo(3);
+        assertThat(openScans.take(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.take(first.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.take(third.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
         assertThat(open).hasSize(3);
     }
 
@@ -54,9 +55,9 @@ class OpenScansTest {
         open(PARTITION);
         open(PARTITION);
         var third = open(PARTITION);
-        assertThat(moments.open(PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
-        moments.end(third);
-        assertThat(moments.open(PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.open(PARTITION)).isEqualTo(Taken.InUse.INSTANCE);
+        openScans.end(third);
+        assertThat(openScans.open(PARTITION)).isInstanceOf(Taken.Yours.class);
     }
 
     @Test
@@ -65,15 +66,15 @@ class OpenScansTest {
         kept(PARTITION);
         var inUse = open(PARTITION);
         now.addAndGet(Duration.ofSeconds(20).toNanos());
-        moments.take(used.number(), PARTITION);
-        moments.giveBack(used);
+        openScans.take(used.number(), PARTITION);
+        openScans.giveBack(used);
         now.addAndGet(Duration.ofSeconds(11).toNanos());
-        moments.endUnused();
-        assertThat(moments.size()).isEqualTo(2);
+        openScans.endUnused();
+        assertThat(openScans.size()).isEqualTo(2);
         assertThat(open).hasSize(2);
-        moments.giveBack(inUse);
+        openScans.giveBack(inUse);
         now.addAndGet(Duration.ofSeconds(31).toNanos());
-        moments.endUnused();
+        openScans.endUnused();
         assertThat(open).isEmpty();
     }
 
@@ -82,49 +83,49 @@ class OpenScansTest {
         var inUse = open(PARTITION);
         var unused = kept(PARTITION);
         var other = kept(OTHER);
-        moments.endAllOf(PARTITION);
+        openScans.endAllOf(PARTITION);
         assertThat(open).hasSize(2);
-        assertThat(moments.take(unused.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
-        moments.giveBack(inUse);
+        assertThat(openScans.take(unused.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        openScans.giveBack(inUse);
         assertThat(open).hasSize(1);
-        moments.giveUp(other.number(), OTHER);
+        openScans.giveUp(other.number(), OTHER);
         assertThat(open).isEmpty();
-        assertThat(moments.size()).isZero();
+        assertThat(openScans.size()).isZero();
     }
 
     @Test
-    void afterItsLastPageAMomentIsKeptForSomeSecondsAndMakesRoomFirst() {
+    void afterItsLastPageASnapshotIsKeptForSomeSecondsAndMakesRoomFirst() {
         var finished = open(PARTITION);
-        moments.finish(finished);
+        openScans.finish(finished);
         var unused = kept(PARTITION);
         now.addAndGet(OpenScans.KEEP_FINISHED.toNanos() - 1);
-        moments.endUnused();
-        assertThat(moments.take(finished.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
-        moments.finish(finished);
+        openScans.endUnused();
+        assertThat(openScans.take(finished.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        openScans.finish(finished);
         now.addAndGet(OpenScans.KEEP_FINISHED.toNanos());
-        moments.endUnused();
-        assertThat(moments.take(finished.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        openScans.endUnused();
+        assertThat(openScans.take(finished.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
 
         var second = open(PARTITION);
         var third = open(PARTITION);
-        moments.giveBack(third);
-        moments.finish(second);
+        openScans.giveBack(third);
+        openScans.finish(second);
         kept(PARTITION);
-        assertThat(moments.take(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
-        assertThat(moments.take(unused.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
+        assertThat(openScans.take(second.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
+        assertThat(openScans.take(unused.number(), PARTITION)).isInstanceOf(Taken.Yours.class);
         assertThat(open).hasSize(3);
     }
 
-    private Moment kept(PartitionId partition) {
-        var moment = open(partition);
-        moments.giveBack(moment);
-        return moment;
+    private Snapshot kept(PartitionId partition) {
+        var snapshot = open(partition);
+        openScans.giveBack(snapshot);
+        return snapshot;
     }
 
-    private Moment open(PartitionId partition) {
-        var moment = ((Taken.Yours) moments.open(partition)).moment();
-        moment.opened(new FakeView());
-        return moment;
+    private Snapshot open(PartitionId partition) {
+        var snapshot = ((Taken.Yours) openScans.open(partition)).snapshot();
+        snapshot.opened(new FakeView());
+        return snapshot;
     }
 
     private final class FakeView implements ReplicaStore.View {
@@ -157,6 +158,16 @@ class OpenScansTest {
         @Override
         public Optional<ReplicaStore.Changes> changes(long afterIndex, int maxBytes) {
             throw new AssertionError("nobody asks what changed here");
+        }
+
+        @Override
+        public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
+            throw new AssertionError("nobody copies here");
+        }
+
+        @Override
+        public boolean readInto(ContentDigest digest, int maxBytes) {
+            throw new AssertionError("nobody compares here");
         }
 
         @Override

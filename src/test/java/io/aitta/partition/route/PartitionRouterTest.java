@@ -24,10 +24,12 @@ import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaWire;
 import io.aitta.partition.Statuses;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.proto.record.v1.GetOutcome;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,6 +55,9 @@ class PartitionRouterTest {
 
     private final LocalReplicas replicas = new LocalReplicas();
     private final NodeDirectory directory = new NodeDirectory();
+    /** The members of the cluster, and whether they can be reached. */
+    private final Map<Member, Boolean> members = new HashMap<>();
+
     private final FakePlacements placements = new FakePlacements();
     private final Map<NodeId, TestProbe<Replica.Command>> remote =
             Map.of(N1, KIT.createTestProbe(), N2, KIT.createTestProbe(), N3, KIT.createTestProbe());
@@ -61,7 +66,9 @@ class PartitionRouterTest {
             replicas,
             directory,
             placements,
-            (partition, node) -> remote.get(node).getRef()::tell);
+            (partition, node) -> remote.get(node).getRef()::tell,
+            null,
+            new NodeCalls(N1, directory, KIT.system()));
     private final Answers answers = new Answers();
 
     /** Collects the answers to each position of a call, so that duplicates are found. */
@@ -231,11 +238,19 @@ class PartitionRouterTest {
     @Test
     void thePrimaryUnderItsLeaseAnswersEveryLevelAtOnce() {
         var local = local(Statuses.primary(N1, 9), 9);
-        assertThat(local.front()).isNotNull();
+        assertThat(local.actor()).isNotNull();
         for (var level :
                 List.of(ReadLevel.STRONG, ReadLevel.EVENTUAL, new ReadLevel.Session(99), new ReadLevel.Eventual(1))) {
             assertThat(values(read(level)).index()).isEqualTo(9);
         }
+    }
+
+    @Test
+    void aSessionWithAFastWriteWaitsUntilThePrimaryHasAppliedIt() {
+        var front = KIT.<Replica.Command>createTestProbe();
+        local(front, Statuses.primary(N1, 10), 9);
+        read(new ReadLevel.Session(10));
+        front.expectMessageClass(Replica.Read.class);
     }
 
     @Test
@@ -392,6 +407,20 @@ class PartitionRouterTest {
         remote.get(N2).expectMessageClass(Replica.Read.class);
     }
 
+    /** Callers get an answer, not an exception: a retry on a timer's thread would be lost, and its caller wait for ever. */
+    @Test
+    void aReadThatTheStoreHereCannotAnswerIsRefused() {
+        var store = new FakeStore();
+        store.reach(9);
+        store.damage();
+        var local = FakeReplicas.add(
+                replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), store);
+        FakeReplicas.publish(local, Statuses.primary(N1, 9));
+        var refusal = ((ReadAnswer.Refused) join(read(ReadLevel.STRONG))).refusal();
+        assertThat(refusal.reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(refusal.message()).contains("could not be read", "a block is damaged");
+    }
+
     // ---- helpers ------------------------------------------------------------------------------------------------
 
     private Replica.Write written(Acknowledgement acknowledgement, Duration within, byte[]... operations) {
@@ -443,7 +472,8 @@ class PartitionRouterTest {
                                 new java.util.HashSet<>(NodeDirectory.rolesOf(node, 7404)))
                         .toSet(),
                 Version.Zero());
-        directory.put(node, member, reachable);
+        members.put(member, reachable);
+        directory.update(members.keySet(), members::get);
         FakeReplicas.tellReachability(replicas, node, reachable);
     }
 

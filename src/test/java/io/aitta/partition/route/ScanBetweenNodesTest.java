@@ -9,6 +9,7 @@ import com.google.protobuf.ByteString;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.core.NodeId;
+import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
@@ -17,12 +18,15 @@ import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.NodeWatch;
 import io.aitta.partition.PartitionAccess.CountAnswer;
+import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.partition.Replica;
 import io.aitta.partition.Statuses;
+import io.aitta.partition.UnaskedPartitions;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.ReplicaStore.Row;
@@ -33,6 +37,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
@@ -93,16 +98,16 @@ class ScanBetweenNodesTest {
     }
 
     @Test
-    void pagesComeFromTheOtherNodeAndAreOfOneMoment() {
+    void pagesComeFromTheOtherNodeAndAreOfOneSnapshot() {
         set("a", "1");
         set("b{t}", "1");
         set("c", "1");
         var first = page(query(null, 1, ""));
         assertThat(keys(first)).containsExactly("a");
-        assertThat(first.moment()).startsWith("n2/");
+        assertThat(first.snapshot()).startsWith("n2/");
         set("b{t}", "2");
         set("bb", "2");
-        var query = query(first.rows().next(), 10, first.moment());
+        var query = query(first.rows().next(), 10, first.snapshot());
         var rest = page(query);
         assertThat(keys(rest)).containsExactly("b{t}", "c");
         assertThat(rest.rows().rows().get(0).value().bytes()).isEqualTo("1".getBytes());
@@ -134,16 +139,16 @@ class ScanBetweenNodesTest {
         assertThat(bytes(page)).isGreaterThan(LocalScans.MAX_BYTES - 200 + LARGEST_VALUE);
         assertThat(page.rows().rows().get(LocalScans.MAX_ROWS - 1).value().bytes())
                 .isEqualTo(large);
-        assertThat(keys(page(query(page.rows().next(), 10, page.moment())))).containsExactly("m");
+        assertThat(keys(page(query(page.rows().next(), 10, page.snapshot())))).containsExactly("m");
     }
 
     @Test
-    void aMomentThatIsGivenUpHereIsGoneThere() {
+    void aSnapshotThatIsGivenUpHereIsGoneThere() {
         set("a", "1");
         set("b", "1");
         var first = page(query(null, 1, ""));
-        router.giveUp(PARTITION, first.moment());
-        var refused = (ScanAnswer.Refused) scan(query(first.rows().next(), 1, first.moment()));
+        router.giveUp(PARTITION, first.snapshot());
+        var refused = (ScanAnswer.Refused) scan(query(first.rows().next(), 1, first.snapshot()));
         assertThat(refused.refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
     }
 
@@ -160,12 +165,18 @@ class ScanBetweenNodesTest {
     private static ScanRouter router(NodeId self, ActorTestKit kit, LocalReplicas replicas) {
         var directory = new NodeDirectory();
         kit.spawn(NodeWatch.create(replicas, directory), NodeWatch.NAME);
-        var noReads = new PartitionRouter(self, replicas, directory, PLACEMENTS, (partition, node) -> command -> {
-            throw new AssertionError("nobody reads here");
+        var calls = new NodeCalls(self, directory, kit.system());
+        replicas.onLost(calls::lost);
+        var scans = LocalScans.create(self, replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
+        kit.spawn(ScanServer.create(scans), ScanServer.NAME);
+        return new ScanRouter(self, replicas, scans, calls, PLACEMENTS, new UnaskedPartitions() {
+            @Override
+            public CompletionStage<ReadAnswer> read(
+                    PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
+                var nobody = new Refusal(Reason.NO_PRIMARY, "the other node is not known yet");
+                return CompletableFuture.completedFuture(new ReadAnswer.Refused(nobody));
+            }
         });
-        var router = new ScanRouter(self, replicas, directory, PLACEMENTS, noReads);
-        kit.spawn(router.behavior(new ScanSettings(Duration.ofSeconds(30), 8)), ScanServer.NAME);
-        return router;
     }
 
     private static Config config(NodeId node) {
@@ -174,8 +185,8 @@ class ScanBetweenNodesTest {
                 .withFallback(ConfigFactory.load());
     }
 
-    private static ScanQuery query(ByteString after, int maxRows, String moment) {
-        return new ScanQuery(KeySpan.ALL, null, after, maxRows, Integer.MAX_VALUE, false, moment, false, false);
+    private static ScanQuery query(ByteString after, int maxRows, String snapshot) {
+        return new ScanQuery(KeySpan.ALL, null, after, maxRows, Integer.MAX_VALUE, false, snapshot, false, false);
     }
 
     private static ScanAnswer.Page page(ScanQuery query) {

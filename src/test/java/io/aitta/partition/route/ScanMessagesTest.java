@@ -1,22 +1,41 @@
 package io.aitta.partition.route;
 
+import static io.aitta.partition.FakePlacements.PARTITION;
+import static io.aitta.partition.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
+import com.typesafe.config.ConfigFactory;
+import io.aitta.core.Sizes;
+import io.aitta.core.kv.KeySpan;
+import io.aitta.core.kv.Value;
+import io.aitta.partition.PartitionAccess.ChangesAnswer;
+import io.aitta.partition.PartitionAccess.CountAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.ScanAnswer;
+import io.aitta.partition.PartitionAccess.ScanQuery;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.store.ReplicaStore;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 class ScanMessagesTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             "messages",
-            com.typesafe.config.ConfigFactory.parseString(
+            ConfigFactory.parseString(
                             """
                             pekko.actor.provider = local
                             pekko.loggers = ["org.apache.pekko.event.slf4j.Slf4jLogger"]
                             """)
-                    .withFallback(com.typesafe.config.ConfigFactory.load()));
+                    .withFallback(ConfigFactory.load()));
 
     @AfterAll
     static void end() {
@@ -25,79 +44,69 @@ class ScanMessagesTest {
 
     @Test
     void whatNodesSayAboutScansSurvivesTheWay() {
-        var probe = KIT.<ScanServer.Reply>createTestProbe();
-        var ask = KIT.serializationTestKit()
-                .verifySerialization(
-                        new ScanServer.ScanAsk(
-                                "t@3/0",
-                                ScanServer.Level.of(new ReadLevel.Session(4)),
-                                new byte[] {1},
-                                new byte[0],
-                                null,
-                                new byte[] {2},
-                                7,
-                                8,
-                                true,
-                                true,
-                                9,
-                                10,
-                                probe.getRef()),
-                        false);
-        assertThat(ask.level().toReadLevel()).isEqualTo(new ReadLevel.Session(4));
-        assertThat(ask.tag()).isNull();
-        assertThat(ask.after()).containsExactly(2);
-        assertThat(ask.replyTo()).isEqualTo(probe.getRef());
-        assertThat(ScanServer.Level.of(ReadLevel.STRONG).toReadLevel()).isEqualTo(ReadLevel.STRONG);
-        assertThat(ScanServer.Level.of(new ReadLevel.Eventual(5)).toReadLevel()).isEqualTo(new ReadLevel.Eventual(5));
-        var changes = KIT.serializationTestKit()
-                .verifySerialization(
-                        new ScanServer.ChangesAsk(
-                                "t@3/0", ScanServer.Level.of(ReadLevel.STRONG), 5, 6, 7, 8, probe.getRef()),
-                        true);
-        assertThat(changes.moment()).isEqualTo(7);
-        var changed = KIT.serializationTestKit()
-                .verifySerialization(new ScanServer.ChangedRows(1, new byte[] {2}, true, 3, 4, 5, 6), false);
-        assertThat(changed.changes()).containsExactly(2);
-        assertThat(changed.last()).isTrue();
-        KIT.serializationTestKit().verifySerialization(new ScanServer.GiveUp("t@3/0", 3), true);
-        KIT.serializationTestKit().verifySerialization(new ScanServer.NotHere(1, null), true);
-        KIT.serializationTestKit().verifySerialization(new ScanServer.Gone(1), true);
-        KIT.serializationTestKit().verifySerialization(new ScanServer.Counted(1, 2, 3, true, 4), true);
+        var asker = KIT.<ScanServer.Reply>createTestProbe().getRef();
+        var span = new KeySpan(utf8("a"), ByteString.EMPTY);
+        for (var level : List.of(ReadLevel.STRONG, new ReadLevel.Session(4), new ReadLevel.Eventual(5))) {
+            var query = new ScanQuery(span, null, utf8("b"), 7, 8, true, "n1/9", true, true);
+            survives(new ScanServer.Scan(PARTITION, level, query, 9, asker));
+            survives(new ScanServer.ReadChanges(PARTITION, level, 5, 6, 7, asker));
+            survives(new ScanServer.Count(PARTITION, level, span, asker));
+        }
+        survives(new ScanServer.GiveUp(PARTITION, 3));
+        var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));
+        var entry = new ReplicaStore.Changed(
+                4, StoredChanges.newBuilder().addChanges(change).build());
+        survives(new ScanServer.ChangedRows(
+                Optional.of(new ChangesAnswer.Page(new ReplicaStore.Changes(List.of(entry), 5), "n1/3", 6, 7, 8))));
+        survives(new ScanServer.ChangedRows(Optional.empty()));
+        survives(new ScanServer.Counted(new CountAnswer.Counted(new ReplicaStore.Estimate(1, 2, true), 3)));
+        survives(new ScanServer.NotHere(Optional.of(N1)));
+        survives(new ScanServer.NotHere(Optional.empty()));
+        survives(new ScanServer.Gone());
+        survives(new ScanServer.Refused(new Refusal(Reason.OVERLOADED, "sentence")));
+    }
+
+    private static void survives(Object message) {
+        KIT.serializationTestKit().verifySerialization(message, true);
     }
 
     @Test
     void theLargestPageFitsAMessageBetweenNodes() {
-        var keys = new ArrayList<byte[]>();
-        var values = new ArrayList<byte[]>();
-        long[] versions = new long[LocalScans.MAX_ROWS];
-        long[] expiries = new long[LocalScans.MAX_ROWS];
-        long[] fields = new long[LocalScans.MAX_ROWS];
+        var rows = new ArrayList<ReplicaStore.Row>();
+        var key = ByteString.copyFrom(new byte[LocalScans.MAX_BYTES / LocalScans.MAX_ROWS]);
         for (int i = 0; i < LocalScans.MAX_ROWS; i++) {
-            keys.add(new byte[LocalScans.MAX_BYTES / LocalScans.MAX_ROWS]);
-            values.add(i == 0 ? new byte[512 << 10] : new byte[0]);
-            versions[i] = Long.MAX_VALUE - i;
-            expiries[i] = Long.MAX_VALUE - i;
-            fields[i] = Long.MAX_VALUE - i;
+            byte[] value = new byte[i == 0 ? 512 << 10 : 0];
+            rows.add(new ReplicaStore.Row(
+                    key,
+                    ByteString.EMPTY,
+                    new Value(value, Long.MAX_VALUE - i, Long.MAX_VALUE - 2L * i, Long.MAX_VALUE - 3L * i)));
         }
-        var rows = new ScanServer.Rows(
-                Long.MAX_VALUE,
-                keys,
-                null,
-                values,
-                versions,
-                expiries,
-                fields,
-                new byte[32 << 10],
+        var next = ByteString.copyFrom(new byte[32 << 10]);
+        var page = new ScanServer.Rows(new ScanAnswer.Page(
+                new ReplicaStore.Page(rows, next),
+                "n".repeat(40) + "/" + Long.MAX_VALUE,
                 Long.MAX_VALUE,
                 Long.MAX_VALUE,
-                Long.MAX_VALUE,
-                Long.MAX_VALUE);
-        var serialization = org.apache.pekko.serialization.SerializationExtension.get(
-                KIT.system().classicSystem());
-        byte[] bytes = serialization.serialize(rows).get();
-        assertThat(bytes.length).isLessThan((2 << 20) - (64 << 10));
-        var back = (ScanServer.Rows) KIT.serializationTestKit().verifySerialization(rows, false);
-        assertThat(back.versions()).isEqualTo(versions);
-        assertThat(back.values().get(0)).hasSize(512 << 10);
+                Long.MAX_VALUE));
+        var bytes = SerializationExtension.get(KIT.system()).serialize(page).get();
+        assertThat(bytes.length).isLessThan(Sizes.FRAME - (64 << 10));
+        var back = KIT.serializationTestKit()
+                .verifySerialization(page, false)
+                .page()
+                .rows();
+        assertThat(back.next()).isEqualTo(next);
+        assertThat(back.rows()).hasSameSizeAs(rows);
+        for (int i = 0; i < rows.size(); i++) {
+            var row = back.rows().get(i);
+            assertThat(row.key()).isEqualTo(key);
+            assertThat(row.field()).isEqualTo(ByteString.EMPTY);
+            assertThat(row.value())
+                    .usingRecursiveComparison()
+                    .isEqualTo(rows.get(i).value());
+        }
+    }
+
+    private static ByteString utf8(String text) {
+        return ByteString.copyFromUtf8(text);
     }
 }

@@ -22,9 +22,11 @@ import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.partition.Replica;
 import io.aitta.partition.Statuses;
 import io.aitta.partition.UnaskedPartitions;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.RocksStore;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -78,8 +80,10 @@ class ScanRouterTest {
         replica = FakeReplicas.add(
                 replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows);
         FakeReplicas.publish(replica, Statuses.primary(N1, 0));
-        router = new ScanRouter(N1, replicas, new NodeDirectory(), placements, reads);
-        server = KIT.spawn(router.behavior(new ScanSettings(Duration.ofSeconds(30), 2)));
+        var scans = LocalScans.create(N1, replicas, new ScanSettings(Duration.ofSeconds(30), 2), KIT.system());
+        var calls = new NodeCalls(N1, new NodeDirectory(), KIT.system());
+        router = new ScanRouter(N1, replicas, scans, calls, placements, reads);
+        server = KIT.spawn(ScanServer.create(scans));
         eventually(() -> scan(query(KeySpan.ALL, null, 1, "", false), ReadLevel.STRONG) instanceof ScanAnswer.Page);
     }
 
@@ -95,7 +99,7 @@ class ScanRouterTest {
     }
 
     @Test
-    void aScanIsOfOneMomentWhileWritesGoOn() {
+    void aScanIsOfOneSnapshotWhileWritesGoOn() {
         set("a", "1");
         set("b", "1");
         set("c", "1");
@@ -105,12 +109,12 @@ class ScanRouterTest {
         set("b", "2");
         set("bb", "2");
         delete("c");
-        var rest = page(query(KeySpan.ALL, first.rows().next(), 10, first.moment(), false));
+        var rest = page(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), false));
         assertThat(keys(rest)).containsExactly("b", "c");
         assertThat(rest.rows().rows().get(0).value().bytes()).isEqualTo("1".getBytes());
         assertThat(rest.index()).isEqualTo(3);
         assertThat(rest.rows().next()).isNull();
-        assertThat(rest.moment()).isEmpty();
+        assertThat(rest.snapshot()).isEmpty();
     }
 
     @Test
@@ -119,9 +123,9 @@ class ScanRouterTest {
         set("b", "1");
         set("c", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
-        var second = query(KeySpan.ALL, first.rows().next(), 1, first.moment(), false);
+        var second = query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false);
         var next = page(second);
-        var last = query(KeySpan.ALL, next.rows().next(), 10, next.moment(), false);
+        var last = query(KeySpan.ALL, next.rows().next(), 10, next.snapshot(), false);
         assertThat(keys(page(last))).containsExactly("c");
         delete("c");
         assertThat(keys(page(last))).containsExactly("c");
@@ -141,65 +145,53 @@ class ScanRouterTest {
     }
 
     @Test
-    void aMomentThatWasGivenUpIsGoneAndARelaxedScanGoesOn() {
+    void aSnapshotThatWasGivenUpIsGoneAndARelaxedScanGoesOn() {
         set("a", "1");
         set("b", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
-        router.giveUp(PARTITION, first.moment());
+        router.giveUp(PARTITION, first.snapshot());
         set("c", "2");
-        var refused = scan(query(KeySpan.ALL, first.rows().next(), 10, first.moment(), false), ReadLevel.STRONG);
+        var refused = scan(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), false), ReadLevel.STRONG);
         assertThat(((ScanAnswer.Refused) refused).refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
-        assertThat(keys(page(query(KeySpan.ALL, first.rows().next(), 10, first.moment(), true))))
+        assertThat(keys(page(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), true))))
                 .containsExactly("b", "c");
-        for (var moment : List.of("n9/7", "nonsense", "/", "n1/x", "n1/-1")) {
-            var gone = scan(query(KeySpan.ALL, null, 10, moment, false), ReadLevel.STRONG);
+        for (var snapshot : List.of("n9/7", "nonsense", "/", "n1/x", "n1/-1")) {
+            var gone = scan(query(KeySpan.ALL, null, 10, snapshot, false), ReadLevel.STRONG);
             assertThat(((ScanAnswer.Refused) gone).refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
         }
     }
 
     @Test
-    void thereAreOnlySoManyMoments() {
+    void thereAreOnlySoManySnapshots() {
         set("a", "1");
         set("b", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
         page(query(KeySpan.ALL, null, 1, "", false));
         page(query(KeySpan.ALL, null, 1, "", false));
-        assertThat(scan(query(KeySpan.ALL, first.rows().next(), 1, first.moment(), false), ReadLevel.STRONG))
+        assertThat(scan(query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false), ReadLevel.STRONG))
                 .isInstanceOf(ScanAnswer.Refused.class);
     }
 
     @Test
-    void aReplicaThatIsStoppedTakesItsMomentsWithIt() {
+    void aReplicaThatIsStoppedTakesItsSnapshotsWithIt() {
         set("a", "1");
         set("b", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
         FakeReplicas.remove(replicas, replica);
-        var gone = scan(query(KeySpan.ALL, first.rows().next(), 1, first.moment(), false), ReadLevel.STRONG);
+        var gone = scan(query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false), ReadLevel.STRONG);
         assertThat(((ScanAnswer.Refused) gone).refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
     }
 
     @Test
-    void aMomentThatOutlivesItsReplicaIsGone() {
-        var moments = new OpenScans(1, Duration.ofSeconds(30), System::nanoTime);
-        var moment = ((OpenScans.Taken.Yours) moments.open(PARTITION)).moment();
-        moments.giveBack(moment);
+    void aSnapshotThatOutlivesItsReplicaIsGone() {
+        var openScans = new OpenScans(1, Duration.ofSeconds(30), System::nanoTime);
+        var snapshot = ((OpenScans.Taken.Yours) openScans.open(PARTITION)).snapshot();
+        openScans.giveBack(snapshot);
         var asker = KIT.<ScanServer.Reply>createTestProbe();
-        var ask = new ScanServer.ScanAsk(
-                PARTITION.toString(),
-                ScanServer.Level.of(ReadLevel.STRONG),
-                new byte[0],
-                new byte[0],
-                null,
-                null,
-                1,
-                1,
-                false,
-                false,
-                moment.number(),
-                7,
-                asker.getRef());
-        new LocalScans(N1, new LocalReplicas(), moments, Runnable::run).answer(ask, asker.getRef()::tell);
-        asker.expectMessage(new ScanServer.Gone(7));
+        var ask = new ScanServer.Scan(
+                PARTITION, ReadLevel.STRONG, query(KeySpan.ALL, null, 1, "", false), snapshot.number(), asker.getRef());
+        new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).answer(ask, asker.getRef()::tell);
+        asker.expectMessage(new ScanServer.Gone());
     }
 
     @Test
@@ -235,6 +227,26 @@ class ScanRouterTest {
         assertThat(counted.index()).isEqualTo(2);
     }
 
+    /** Otherwise a session that has counted a key could then read an older replica that does not have it. */
+    @Test
+    void theIndexOfACountIsNotOlderThanWhatWasCounted() {
+        set("a", "1");
+        var busy = (ReplicaStore) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {ReplicaStore.class}, (store, method, arguments) -> {
+                    if (method.getName().equals("estimate")) {
+                        set("b", "1");
+                    }
+                    return method.invoke(rows, arguments);
+                });
+        FakeReplicas.remove(replicas, replica);
+        replica = FakeReplicas.add(
+                replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), busy);
+        FakeReplicas.publish(replica, Statuses.primary(N1, 2));
+        var counted = (CountAnswer.Counted) count(ReadLevel.STRONG);
+        assertThat(counted.estimate().keys()).isEqualTo(2);
+        assertThat(counted.index()).isEqualTo(2);
+    }
+
     /**
      * Checks the promise of a relaxed scan, which is the weakest there is: each key that stays is returned once, and no key is
      * returned that never existed.
@@ -251,12 +263,12 @@ class ScanRouterTest {
             }
             var seen = new ArrayList<String>();
             ByteString after = null;
-            String moment = "";
+            String snapshot = "";
             do {
-                var page = page(query(KeySpan.ALL, after, 1 + random.nextInt(4), moment, true));
+                var page = page(query(KeySpan.ALL, after, 1 + random.nextInt(4), snapshot, true));
                 seen.addAll(keys(page));
                 after = page.rows().next();
-                moment = page.moment();
+                snapshot = page.snapshot();
                 for (int i = 0; i < random.nextInt(4); i++) {
                     var before = new TreeSet<>(staying);
                     write(random, staying, ever);
@@ -264,7 +276,7 @@ class ScanRouterTest {
                     staying.retainAll(before);
                 }
                 if (random.nextInt(3) == 0 && after != null) {
-                    router.giveUp(PARTITION, moment);
+                    router.giveUp(PARTITION, snapshot);
                 }
             } while (after != null);
             assertThat(seen).as("seed %d", seed).doesNotHaveDuplicates().isSorted();
@@ -285,8 +297,8 @@ class ScanRouterTest {
         }
     }
 
-    private static ScanQuery query(KeySpan span, ByteString after, int maxRows, String moment, boolean relaxed) {
-        return new ScanQuery(span, null, after, maxRows, 1_000_000, false, moment, relaxed, false);
+    private static ScanQuery query(KeySpan span, ByteString after, int maxRows, String snapshot, boolean relaxed) {
+        return new ScanQuery(span, null, after, maxRows, 1_000_000, false, snapshot, relaxed, false);
     }
 
     private ScanAnswer.Page page(ScanQuery query) {

@@ -7,6 +7,7 @@ import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.Placements;
+import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.ReplicaStore;
 import java.time.Duration;
@@ -99,9 +100,10 @@ final class ChangeNode {
                         : Optional.empty();
             }
         };
-        var patience = new ChangeServer.Patience(
+        var timeouts = new ChangeServer.Timeouts(
                 Duration.ofMillis(20), Duration.ofMillis(100), Duration.ofMillis(100), giveUp, Duration.ofMillis(500));
-        server = kit.spawn(ChangeServer.create(new ChangeServer.Wiring(id, replicas, cluster, directory, patience)));
+        var calls = new NodeCalls(id, directory, kit.system());
+        server = kit.spawn(ChangeServer.create(new ChangeServer.Wiring(id, replicas, cluster, calls, timeouts)));
         access = new ChangeRouter(server);
     }
 
@@ -112,7 +114,7 @@ final class ChangeNode {
     }
 
     /** Tells the node that its replicas have applied something. */
-    void moved() {
+    void notifyProgress() {
         held.forEach(FakeReplicas::moved);
     }
 

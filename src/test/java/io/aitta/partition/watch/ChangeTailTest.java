@@ -29,6 +29,8 @@ class ChangeTailTest {
             ConfigFactory.parseString("pekko.actor.provider = local\npekko.actor.allow-java-serialization = off")
                     .withFallback(ConfigFactory.load()));
     private static final PartitionId P = new PartitionId("t", 1, 0);
+    /** The size of a change that is larger than what is read together. */
+    private static final int LARGE = 6 * ChangeTail.READ_BYTES;
 
     private final ChangeNode.Cluster cluster = new ChangeNode.Cluster();
     private final ChangeNode n1 = new ChangeNode("n1", cluster, KIT);
@@ -80,7 +82,7 @@ class ChangeTailTest {
         var none = new Follower(n1.access, P, 50, KeySpan.ALL);
         for (int i = 50; i < 100; i++) {
             store.set("k" + i, "v");
-            n1.moved();
+            n1.notifyProgress();
         }
         await(() -> assertThat(all.indexes()).isEqualTo(upTo(100)));
         await(() -> assertThat(half.indexes()).isEqualTo(upTo(100).subList(25, 100)));
@@ -94,14 +96,14 @@ class ChangeTailTest {
         var prefix = new Follower(n1.access, P, 0, KeySpan.ofPrefix(ByteString.copyFromUtf8("b")));
         store.set("a1", "v");
         store.set("b1", "v");
-        n1.moved();
+        n1.notifyProgress();
         store.set("b2", "v");
         store.apply(Change.newBuilder()
                 .setKind(Change.Kind.RANGE_DELETED)
                 .setKey(ByteString.copyFromUtf8("a"))
                 .setTo(ByteString.copyFromUtf8("b15"))
                 .build());
-        n1.moved();
+        n1.notifyProgress();
         await(() -> assertThat(one.keys()).containsExactly("b1", "b1"));
         await(() -> assertThat(prefix.keys()).containsExactly("b1", "b2", "b"));
         var range = prefix.seen.get(prefix.seen.size() - 1).changes().getChanges(0);
@@ -114,11 +116,11 @@ class ChangeTailTest {
         var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
         follower.paused = true;
         store.set("k", "v");
-        n1.moved();
+        n1.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
         for (int i = 0; i < 200; i++) {
             store.set("k" + i, "v");
-            n1.moved();
+            n1.notifyProgress();
         }
         follower.goOn();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(201)));
@@ -144,11 +146,11 @@ class ChangeTailTest {
         assertThat(where(n2).index()).isEqualTo(1);
         var all = new Follower(n2.access, P, 0, KeySpan.ALL);
         var one = new Follower(n2.access, P, 0, key("late"));
-        store.set("late", "v".repeat(3 * ChangeServer.PIECE_BYTES));
-        n1.moved();
+        store.set("late", "v".repeat(LARGE));
+        n1.notifyProgress();
         await(() -> assertThat(all.keys()).containsExactly("early", "late"));
         await(() -> assertThat(one.keys()).containsExactly("late"));
-        assertThat(all.seen.get(1).changes().getChanges(0).getValue().size()).isEqualTo(3 * ChangeServer.PIECE_BYTES);
+        assertThat(all.seen.get(1).changes().getChanges(0).getValue().size()).isEqualTo(LARGE);
     }
 
     @Test
@@ -162,7 +164,7 @@ class ChangeTailTest {
         }
         where(n2);
         store.set("k", "w");
-        n1.moved();
+        n1.notifyProgress();
         await(() -> assertThat(watchers).allMatch(watcher -> watcher.indexes().equals(List.of(2L))));
         assertThat(store.reads()).isLessThan(20);
     }
@@ -182,7 +184,7 @@ class ChangeTailTest {
         n3.server.tell(ChangeServer.Review.INSTANCE);
         store.set("k", "v");
         second.follow(store, 11);
-        n2.moved();
+        n2.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(11)));
     }
 
@@ -199,8 +201,29 @@ class ChangeTailTest {
         n1.drop();
         store.set("k", "w");
         second.follow(store, 2);
-        n2.moved();
+        n2.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+    }
+
+    @Test
+    void a_watcher_that_pauses_while_the_replica_leaves_goes_on_with_another() {
+        var second = new FakeReplicaStore();
+        holdOn(n1, store);
+        holdOn(n2, second);
+        store.set("k", "v");
+        second.follow(store, 1);
+        var follower = new Follower(n1.access, P, 1, KeySpan.ALL);
+        follower.paused = true;
+        store.set("k", "w");
+        second.follow(store, 2);
+        n1.notifyProgress();
+        await(() -> assertThat(follower.indexes()).containsExactly(2L));
+        cluster.holders.remove(n1.id);
+        n1.drop();
+        follower.goOn();
+        second.set("k", "x");
+        n2.notifyProgress();
+        await(() -> assertThat(follower.indexes()).containsExactly(2L, 3L));
     }
 
     @Test
@@ -210,7 +233,7 @@ class ChangeTailTest {
         var follower = new Follower(n1.access, P, 3, KeySpan.ALL);
         for (int i = 2; i <= 5; i++) {
             store.set("k" + i, "v");
-            n1.moved();
+            n1.notifyProgress();
         }
         await(() -> assertThat(follower.indexes()).containsExactly(4L, 5L));
     }
@@ -227,11 +250,35 @@ class ChangeTailTest {
         var follower = new Follower(n1.access, P, 6, KeySpan.ALL);
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(10).subList(6, 10)));
         second.follow(store, 10);
-        n1.moved();
+        n1.notifyProgress();
         cluster.unreachable.add(n2.id);
         second.set("more", "v");
-        n1.moved();
+        n1.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(11).subList(6, 11)));
+    }
+
+    /** Otherwise the watch would begin at index 0, and fail when the copy comes, because that has not all changes since then. */
+    @Test
+    void a_watch_begins_at_another_node_while_the_replica_here_waits_for_its_first_copy() throws Exception {
+        var copy = new FakeReplicaStore();
+        holdOn(n1, copy);
+        holdOn(n2, store);
+        for (int i = 1; i <= 20; i++) {
+            store.set("k" + i, "v");
+        }
+        store.forgetUpTo(12);
+        long begin = where(n1).index();
+        assertThat(begin).isEqualTo(20);
+        var follower = new Follower(n1.access, P, begin, KeySpan.ALL);
+        copy.follow(store, 20);
+        copy.forgetUpTo(12);
+        n1.notifyProgress();
+        store.set("more", "v");
+        n2.notifyProgress();
+        copy.follow(store, 21);
+        n1.notifyProgress();
+        await(() -> assertThat(follower.indexes()).containsExactly(21L));
+        assertThat(follower.ended).isNull();
     }
 
     @Test
@@ -240,7 +287,7 @@ class ChangeTailTest {
         var here = new Follower(n1.access, P, 0, KeySpan.ALL);
         var there = new Follower(n2.access, P, 0, KeySpan.ALL);
         store.set("k", "v");
-        n1.moved();
+        n1.notifyProgress();
         await(() -> assertThat(there.seen).hasSize(1));
         cluster.gone = true;
         n1.drop();
@@ -271,7 +318,7 @@ class ChangeTailTest {
         var follower = new Follower(n1.access, P, 0, key("other"));
         for (int i = 0; i < 3 * ChangeWaiters.PROGRESS_ENTRIES; i++) {
             store.set("k", "v");
-            n1.moved();
+            n1.notifyProgress();
         }
         await(() -> assertThat(follower.after).isGreaterThan(ChangeWaiters.PROGRESS_ENTRIES));
         assertThat(follower.seen).isEmpty();
@@ -290,7 +337,7 @@ class ChangeTailTest {
         idle.forEach(Follower::withdraw);
         where(n1);
         store.set("k", "w");
-        n1.moved();
+        n1.notifyProgress();
         where(n1);
         assertThat(idle).allMatch(follower -> follower.seen.isEmpty());
         assertThat(store.reads()).isEqualTo(before);

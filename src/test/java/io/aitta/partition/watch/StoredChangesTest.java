@@ -69,7 +69,7 @@ class StoredChangesTest {
             operations.add(operation().build().toByteArray());
         }
         replica.apply(replica.mark().getAppliedIndex() + 1, 1, Batches.encode(1, operations));
-        here.moved();
+        here.notifyProgress();
     }
 
     private Operation.Builder operation() {

@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  */
 public final class Bootstrap {
     /** The introduction of a node that joins: the node, and the cluster it remembers. */
-    public record Said(NodeInfo node, Optional<KnownCluster> known) {}
+    public record Introduction(NodeInfo node, Optional<KnownCluster> known) {}
 
     /** The decision about the cluster. */
     public sealed interface Verdict {
@@ -37,7 +37,7 @@ public final class Bootstrap {
     private Bootstrap() {}
 
     /**
-     * @param said the introductions in the order of arrival, one for each node
+     * @param introductions the introductions in the order of arrival, one for each node
      * @param present the nodes that are there now
      * @param seeds HOST:PORT of the cluster ports of nodes that a new cluster needs
      * @param expectNodes minimum number of nodes of a new cluster, at least 1
@@ -45,22 +45,23 @@ public final class Bootstrap {
      * @param waitedLongEnough whether to ignore missing introductions; it only matters if some nodes remember a cluster
      */
     public static Verdict decide(
-            Collection<Said> said,
+            Collection<Introduction> introductions,
             Set<NodeId> present,
             Collection<String> seeds,
             int expectNodes,
             int metaReplicas,
             boolean waitedLongEnough) {
         var heard = new HashSet<NodeId>();
-        said.forEach(one -> heard.add(one.node().id()));
+        introductions.forEach(one -> heard.add(one.node().id()));
         boolean allHeard = heard.containsAll(present);
-        Optional<KnownCluster> remembered = mostRemembered(said, present.size(), allHeard || waitedLongEnough);
+        Optional<KnownCluster> remembered = mostRemembered(introductions, present.size(), allHeard || waitedLongEnough);
         if (remembered.isPresent()) {
             return new Verdict.Join(remembered.get());
         }
-        boolean noneRemembers = said.stream().allMatch(one -> one.known().isEmpty());
-        List<NodeInfo> founders = said.stream()
-                .map(Said::node)
+        boolean noneRemembers =
+                introductions.stream().allMatch(one -> one.known().isEmpty());
+        List<NodeInfo> founders = introductions.stream()
+                .map(Introduction::node)
                 .filter(node -> present.contains(node.id()))
                 .toList();
         if (!noneRemembers
@@ -80,9 +81,10 @@ public final class Bootstrap {
         return seeds.stream().filter(seed -> !there.contains(seed)).toList();
     }
 
-    private static Optional<KnownCluster> mostRemembered(Collection<Said> said, int present, boolean done) {
+    private static Optional<KnownCluster> mostRemembered(
+            Collection<Introduction> introductions, int present, boolean done) {
         List<KnownCluster> known =
-                said.stream().flatMap(one -> one.known().stream()).toList();
+                introductions.stream().flatMap(one -> one.known().stream()).toList();
         Map<String, Long> votes =
                 known.stream().collect(Collectors.groupingBy(KnownCluster::clusterId, Collectors.counting()));
         // If several clusters are remembered by equally many nodes, the first one counts.

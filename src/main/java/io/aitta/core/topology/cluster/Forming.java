@@ -18,8 +18,8 @@ import java.util.stream.Collectors;
  * cluster, this is a majority of the cluster's nodes, otherwise a majority of itself and its seeds. Any two majorities have a
  * node in common, and each node votes for one node at a time. A node that hears of a running cluster joins it instead.
  *
- * <p>A minority of a remembered cluster begins too, after {@link #LONELY}: it can answer EVENTUAL reads, and can be recovered by
- * force. If the other nodes have meanwhile begun a larger part of the cluster, it joins them ({@link #isBetter}).
+ * <p>A minority of a remembered cluster begins too, after {@link #MINORITY_WAIT}. It can answer EVENTUAL reads, and can be
+ * recovered by force. If the other nodes have meanwhile begun a larger part of the cluster, it joins them ({@link #isBetter}).
  *
  * <p>Two nodes may still begin, for example because one of them was paused. Even then, nothing is lost: a new cluster is founded
  * only when all seeds are in it ({@link Bootstrap}), and an old one needs majorities of its replicas. Times are nanoseconds of
@@ -27,14 +27,14 @@ import java.util.stream.Collectors;
  */
 public final class Forming {
     private static final long MILLI = 1_000_000;
-    /** A vote ends when its candidate was silent for this time. */
-    static final long SILENCE = 4_000 * MILLI;
-    /** A vote only counts if it answers a message that the candidate sent within this time. Well below {@link #SILENCE}. */
-    static final long FRESH = 2_000 * MILLI;
-    /** How long a minority of a cluster looks for the other nodes. */
-    static final long LONELY = 10_000 * MILLI;
-    /** How long the only node of a cluster asks its seeds whether they belong to another cluster. */
-    static final long ASKING = 1_000 * MILLI;
+    /** A vote ends when nothing has come from its candidate for this time. */
+    static final long VOTE_TIMEOUT = 4_000 * MILLI;
+    /** A vote only counts if it answers a message that the candidate sent within this time. Well below {@link #VOTE_TIMEOUT}. */
+    static final long VOTE_MAX_AGE = 2_000 * MILLI;
+    /** How long a minority of a remembered cluster waits for the other nodes before it begins the cluster. */
+    static final long MINORITY_WAIT = 10_000 * MILLI;
+    /** How long the only node of a remembered cluster asks its seeds whether they belong to another one. */
+    static final long SINGLE_NODE_WAIT = 1_000 * MILLI;
 
     /**
      * A message from one node to another.
@@ -47,7 +47,7 @@ public final class Forming {
      * @param sentAt sending time on the sender's clock
      * @param answers {@code sentAt} of the receiver's last message; 0: none
      */
-    public record Word(
+    public record Announcement(
             NodeId node,
             String address,
             String cluster,
@@ -71,7 +71,7 @@ public final class Forming {
         record Refuse(String message) implements Step {}
     }
 
-    private record Heard(Word word, long at) {}
+    private record Received(Announcement announcement, long at) {}
 
     private final NodeId self;
     private final String address;
@@ -79,7 +79,7 @@ public final class Forming {
     private final Set<NodeId> nodes;
     private final Set<String> seeds;
     private final Set<String> contacts;
-    private final Map<String, Heard> heard = new TreeMap<>();
+    private final Map<String, Received> received = new TreeMap<>();
     private final long startedAt;
     private String vote;
     private long votedAt;
@@ -116,7 +116,7 @@ public final class Forming {
     /** The addresses to ask: the seeds, the remembered nodes, and nodes from which a message has come lately. */
     public Set<String> contacts() {
         var all = new TreeSet<>(contacts);
-        all.addAll(heard.keySet());
+        all.addAll(received.keySet());
         return all;
     }
 
@@ -125,121 +125,122 @@ public final class Forming {
         return vote;
     }
 
-    public void hear(Word word, long now) {
-        forget(now);
-        if (!word.address().equals(address)) {
-            heard.put(word.address(), new Heard(word, now));
+    public void receive(Announcement announcement, long now) {
+        forgetSilent(now);
+        if (!announcement.address().equals(address)) {
+            received.put(announcement.address(), new Received(announcement, now));
         }
     }
 
     /** A greeting to another node while this node is in no running cluster. */
-    public Word wordTo(String other, long now) {
-        return wordTo(other, now, cluster, 0, "");
+    public Announcement announcementFor(String other, long now) {
+        return announcementFor(other, now, cluster, 0, "");
     }
 
     /** A greeting to another node from this node as a member of a running cluster. */
-    public Word wordTo(String other, long now, String ofCluster, int members, String oldest) {
-        var last = heard.get(other);
-        long answers = last == null ? 0 : last.word().sentAt();
-        return new Word(self, address, ofCluster, vote, members, oldest, now, answers);
+    public Announcement announcementFor(String other, long now, String ofCluster, int members, String oldest) {
+        var last = received.get(other);
+        long answers = last == null ? 0 : last.announcement().sentAt();
+        return new Announcement(self, address, ofCluster, vote, members, oldest, now, answers);
     }
 
     public Step decide(long now) {
-        forget(now);
-        var running = words().stream()
-                .filter(word -> word.members() > 0)
-                .filter(word -> cluster.isEmpty() || cluster.equals(word.cluster()))
-                .min(Comparator.comparing((Word word) -> word.cluster().isEmpty())
-                        .thenComparing(word -> -word.members())
-                        .thenComparing(Word::address));
+        forgetSilent(now);
+        var running = announcements().stream()
+                .filter(other -> other.members() > 0)
+                .filter(other -> cluster.isEmpty() || cluster.equals(other.cluster()))
+                .min(Comparator.comparing(
+                                (Announcement other) -> other.cluster().isEmpty())
+                        .thenComparing(other -> -other.members())
+                        .thenComparing(Announcement::address));
         if (running.isPresent()) {
             return new Step.Join(running.get().address());
         }
-        choose(now);
+        updateVote(now);
         if (!vote.equals(address)) {
             return new Step.Wait("node " + vote + " is about to begin the cluster");
         }
-        return hasEnoughVotes(now) ? new Step.Begin() : alone(now);
+        return hasEnoughVotes(now) ? new Step.Begin() : stepWithoutMajority(now);
     }
 
-    private void forget(long now) {
-        heard.values().removeIf(last -> now - last.at() > SILENCE);
+    private void forgetSilent(long now) {
+        received.values().removeIf(last -> now - last.at() > VOTE_TIMEOUT);
     }
 
     /** Changes the vote, but only if its candidate votes for another node or is silent. */
-    private void choose(long now) {
-        var candidate = heard.get(vote);
-        if (!vote.equals(address) && (candidate == null || !stands(candidate.word()))) {
+    private void updateVote(long now) {
+        var candidate = received.get(vote);
+        if (!vote.equals(address) && (candidate == null || !isCandidate(candidate.announcement()))) {
             vote = address;
             votedAt = now;
         }
         if (vote.equals(address)) {
-            words().stream()
-                    .filter(this::stands)
-                    .map(Word::address)
+            announcements().stream()
+                    .filter(this::isCandidate)
+                    .map(Announcement::address)
                     .filter(other -> other.compareTo(address) < 0)
                     .findFirst()
                     .ifPresent(lowest -> vote = lowest);
         }
     }
 
-    private boolean stands(Word word) {
-        return isAlike(word) && word.vote().equals(word.address());
+    private boolean isCandidate(Announcement announcement) {
+        return formsSameCluster(announcement) && announcement.vote().equals(announcement.address());
     }
 
     /** Whether the other node is not in a running cluster either, and remembers the same cluster as this node, or also none. */
-    private boolean isAlike(Word word) {
-        return word.members() == 0 && word.cluster().equals(cluster);
+    private boolean formsSameCluster(Announcement announcement) {
+        return announcement.members() == 0 && announcement.cluster().equals(cluster);
     }
 
     private boolean hasEnoughVotes(long now) {
         if (contacts.isEmpty()) {
             return true;
         }
-        var voters = words().stream()
-                .filter(this::isAlike)
-                .filter(word -> word.vote().equals(address))
-                .filter(word -> word.answers() > votedAt && now - word.answers() <= FRESH)
+        var voters = announcements().stream()
+                .filter(this::formsSameCluster)
+                .filter(other -> other.vote().equals(address))
+                .filter(other -> other.answers() > votedAt && now - other.answers() <= VOTE_MAX_AGE)
                 .toList();
         if (cluster.isEmpty()) {
             long votes = voters.stream()
-                    .filter(word -> seeds.contains(word.address()))
+                    .filter(other -> seeds.contains(other.address()))
                     .count();
             return 2 * (votes + 1) > seeds.size() + 1;
         }
-        var names = voters.stream().map(Word::node).collect(Collectors.toCollection(HashSet::new));
+        var names = voters.stream().map(Announcement::node).collect(Collectors.toCollection(HashSet::new));
         names.add(self);
         names.retainAll(nodes);
         return nodes.size() > 1 && 2 * names.size() > nodes.size();
     }
 
-    /** The next step of a node without enough votes. It can only begin alone if it remembers a cluster. */
-    private Step alone(long now) {
+    /** The next step of a node without enough votes. It can begin alone only if it remembers a cluster. */
+    private Step stepWithoutMajority(long now) {
         if (cluster.isEmpty()) {
             var missing = new TreeSet<>(seeds);
-            missing.removeAll(heard.keySet());
+            missing.removeAll(received.keySet());
             return new Step.Wait("a new cluster begins when the nodes listed in --seeds are running"
                     + (missing.isEmpty() ? "" : "; no answer yet from " + String.join(", ", missing)));
         }
-        if (now - startedAt < (nodes.size() > 1 ? LONELY : ASKING)) {
+        if (now - startedAt < (nodes.size() > 1 ? MINORITY_WAIT : SINGLE_NODE_WAIT)) {
             return new Step.Wait("it looks for the other nodes of its cluster");
         }
-        return stranger().<Step>map(this::refusal).orElseGet(Step.Begin::new);
+        return foreignSeed().<Step>map(this::refusal).orElseGet(Step.Begin::new);
     }
 
     /**
      * A seed that belongs to another cluster, if this node must stop because of it: the seed's cluster is running, or the seed
      * has the lower address.
      */
-    private Optional<Word> stranger() {
-        return words().stream()
-                .filter(word -> seeds.contains(word.address()))
-                .filter(word -> !word.cluster().isEmpty() && !word.cluster().equals(cluster))
-                .filter(word -> word.members() > 0 || word.address().compareTo(address) < 0)
+    private Optional<Announcement> foreignSeed() {
+        return announcements().stream()
+                .filter(other -> seeds.contains(other.address()))
+                .filter(other -> !other.cluster().isEmpty() && !other.cluster().equals(cluster))
+                .filter(other -> other.members() > 0 || other.address().compareTo(address) < 0)
                 .findFirst();
     }
 
-    private Step refusal(Word other) {
+    private Step refusal(Announcement other) {
         return new Step.Refuse(Refusal.otherCluster(self, cluster, other.cluster()));
     }
 
@@ -252,24 +253,24 @@ public final class Forming {
      * @param joining reachable nodes that have not completed joining
      * @param all nodes of the cluster
      */
-    public boolean areMostWithThoseWhoCome(
+    public boolean areMajorityOnlyWithJoining(
             String ofCluster, Set<NodeId> members, Set<NodeId> joining, Set<NodeId> all, long now) {
-        forget(now);
+        forgetSilent(now);
         var present = new HashSet<>(members);
         present.retainAll(all);
         if (2 * present.size() > all.size()) {
             return false;
         }
         present.addAll(joining);
-        words().stream()
-                .filter(word -> word.members() == 0 && word.cluster().equals(ofCluster))
-                .forEach(word -> present.add(word.node()));
+        announcements().stream()
+                .filter(other -> other.members() == 0 && other.cluster().equals(ofCluster))
+                .forEach(other -> present.add(other.node()));
         present.retainAll(all);
         return 2 * present.size() > all.size();
     }
 
-    private Collection<Word> words() {
-        return heard.values().stream().map(Heard::word).toList();
+    private Collection<Announcement> announcements() {
+        return received.values().stream().map(Received::announcement).toList();
     }
 
     /**
@@ -281,7 +282,7 @@ public final class Forming {
      * @param members its number of members
      * @param oldest the address of the node that began it
      */
-    public static boolean isBetter(Word other, String cluster, int members, String oldest) {
+    public static boolean isBetter(Announcement other, String cluster, int members, String oldest) {
         if (other.members() == 0 || !(cluster.isEmpty() || cluster.equals(other.cluster()))) {
             return false;
         }

@@ -30,10 +30,10 @@ final class Audit {
     private static final long PATIENCE_NANOS = 5_000_000_000L;
 
     /** @param replicas the replicas at {@code epoch}; a report only counts if they are still the same */
-    private record Look(List<ReplicaInfo> replicas, Epoch epoch, long sinceNanos) {}
+    private record Check(List<ReplicaInfo> replicas, Epoch epoch, long sinceNanos) {}
 
     private final Set<PartitionId> waiting = new LinkedHashSet<>();
-    private final Map<PartitionId, Look> underWay = new LinkedHashMap<>();
+    private final Map<PartitionId, Check> underWay = new LinkedHashMap<>();
     private Set<PartitionId> moving = Set.of();
     private boolean hasBegun;
     private List<Preference> promoted = new ArrayList<>();
@@ -67,29 +67,29 @@ final class Audit {
         }
         moving.stream().filter(partition -> !nowMoving.contains(partition)).forEach(waiting::add);
         moving = Set.copyOf(nowMoving);
-        rotate(now.nowNanos());
+        requeueSilent(now.nowNanos());
         while (underWay.size() < AT_ONCE && !waiting.isEmpty()) {
             PartitionId next = waiting.iterator().next();
             waiting.remove(next);
             topology.partition(next)
                     .ifPresent(partition ->
-                            underWay.put(next, new Look(partition.replicas(), topology.epoch(), now.nowNanos())));
+                            underWay.put(next, new Check(partition.replicas(), topology.epoch(), now.nowNanos())));
         }
         for (PartitionId id : new ArrayList<>(underWay.keySet())) {
-            look(id, now);
+            check(id, now);
         }
     }
 
-    private void rotate(long now) {
+    private void requeueSilent(long now) {
         List<PartitionId> silent = underWay.entrySet().stream()
-                .filter(look -> now - look.getValue().sinceNanos >= PATIENCE_NANOS)
+                .filter(check -> now - check.getValue().sinceNanos >= PATIENCE_NANOS)
                 .map(Map.Entry::getKey)
                 .toList();
         silent.forEach(underWay::remove);
         waiting.addAll(silent);
     }
 
-    private void look(PartitionId id, Situation now) {
+    private void check(PartitionId id, Situation now) {
         PartitionInfo partition = now.topology().partition(id).orElse(null);
         PartitionReport report = now.report(id);
         if (partition == null || moving.contains(id)) {
@@ -97,11 +97,11 @@ final class Audit {
             underWay.remove(id);
             return;
         }
-        Look look = underWay.get(id);
-        if (!sameMembers(look.replicas, partition.replicas()) || partition.recovering()) {
-            underWay.put(id, new Look(partition.replicas(), now.topology().epoch(), look.sinceNanos));
+        Check check = underWay.get(id);
+        if (!sameMembers(check.replicas, partition.replicas()) || partition.recovering()) {
+            underWay.put(id, new Check(partition.replicas(), now.topology().epoch(), check.sinceNanos));
         } else if (report != null
-                && !look.epoch.isNewerThan(report.epoch())
+                && !check.epoch.isNewerThan(report.epoch())
                 && report.serving()
                 && !report.transferring()
                 && report.settled()

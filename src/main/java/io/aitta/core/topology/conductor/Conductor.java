@@ -3,6 +3,7 @@ package io.aitta.core.topology.conductor;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Term;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Preference;
@@ -11,6 +12,7 @@ import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.TopologyCommand.BeginMoves;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.planner.Planner;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -18,6 +20,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -54,9 +57,6 @@ public final class Conductor {
             long slowDownAfterNanos,
             boolean balanceAutomatically) {}
 
-    /** The present state of the nodes. Nodes in neither set are down. */
-    public record Nodes(Set<NodeId> up, Set<NodeId> unreachable) {}
-
     /**
      * @param writes commands for the topology in this order; one epoch may have several
      * @param orders orders for primaries
@@ -84,6 +84,8 @@ public final class Conductor {
     private final Transfers transfers;
     private final Audit audit = new Audit();
     private Optional<Topology> last = Optional.empty();
+    /** Tables that must not be balanced, because only a change of the nodes made them due. Empty if balancing is automatic. */
+    private final Set<String> dueByNodes = new HashSet<>();
 
     public Conductor(Settings settings) {
         this(settings, Planner::plan);
@@ -101,13 +103,18 @@ public final class Conductor {
      * Decides the next actions. Must be called after each change of the topology or of the nodes, when reports have arrived, and
      * at the requested time. If a new plan is needed, this takes up to a second for 10,000 partitions.
      *
+     * @param up nodes that can be reached now
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
      * @param wallMillis milliseconds since 1970, to be shown to people
      */
     public Actions decide(
-            Topology topology, Nodes nodes, Map<PartitionId, PartitionReport> reports, long nowNanos, long wallMillis) {
-        Set<NodeId> back = times.update(topology, nodes, nowNanos, settings.repairAfterNanos());
+            Topology topology,
+            Set<NodeId> up,
+            Map<PartitionId, PartitionReport> reports,
+            long nowNanos,
+            long wallMillis) {
+        Set<NodeId> back = times.update(topology, up, nowNanos, settings.repairAfterNanos());
         backlog.refresh(topology, times);
         var now = new Situation(topology, times, reports, orders, nowNanos);
         driver.decide(now);
@@ -117,25 +124,25 @@ public final class Conductor {
 
         var writes = new ArrayList<TopologyCommand>();
         // This command comes first, because it is only valid in the current epoch.
-        List<PlannedMove> begun = new ArrayList<>(backlog.takeUp(topology, times));
+        List<PlannedMove> begun = new ArrayList<>(backlog.begin(topology, times));
         begun.addAll(audit.missing());
-        writes.addAll(about(begun, moves -> new BeginMoves(topology.epoch(), moves, wallMillis)));
+        writes.addAll(commandFor(begun, moves -> new BeginMoves(topology.epoch(), moves, wallMillis)));
         List<Preference> promoted = new ArrayList<>(audit.promoted());
         promoted.addAll(driver.promoted());
-        writes.addAll(about(promoted, TopologyCommand.ReportPromoted::new));
-        driver.cancels().forEach(id -> writes.add(new TopologyCommand.CancelMove(id, true)));
-        writes.addAll(about(primaries(now), TopologyCommand.ReportPrimaries::new));
-        writes.addAll(about(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
-        writes.addAll(about(recovered, TopologyCommand.ReportRecovered::new));
-        writes.addAll(forBalance(topology, back));
-        writes.addAll(removals(topology, nodes));
+        writes.addAll(commandFor(promoted, TopologyCommand.ReportPromoted::new));
+        driver.cancels().forEach(id -> writes.add(new TopologyCommand.GiveUpMove(id)));
+        writes.addAll(commandFor(primaries(now), TopologyCommand.ReportPrimaries::new));
+        writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
+        writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
+        writes.addAll(forBalance(topology, up, back));
+        writes.addAll(removals(topology, up));
         last = Optional.of(topology);
         Set<PartitionId> watch = watch(topology);
         return new Actions(writes, orders.take(nowNanos), watch, backlog.size(), wakeAt(!watch.isEmpty(), nowNanos));
     }
 
-    /** A command about several things; none if there are no things. */
-    private static <T> List<TopologyCommand> about(List<T> things, Function<List<T>, TopologyCommand> command) {
+    /** A command that covers all the given things; none if there are none. */
+    private static <T> List<TopologyCommand> commandFor(List<T> things, Function<List<T>, TopologyCommand> command) {
         return things.isEmpty() ? List.of() : List.of(command.apply(things));
     }
 
@@ -181,24 +188,30 @@ public final class Conductor {
         return done;
     }
 
-    private List<TopologyCommand> forBalance(Topology topology, Set<NodeId> back) {
-        var writes = new ArrayList<>(about(backlog.takePreferences(topology), TopologyCommand.PreferPrimaries::new));
+    private List<TopologyCommand> forBalance(Topology topology, Set<NodeId> up, Set<NodeId> back) {
+        var writes =
+                new ArrayList<>(commandFor(backlog.takePreferences(topology), TopologyCommand.PreferPrimaries::new));
         var balanced = new HashSet<>(backlog.balanced(topology));
         if (settings.balanceAutomatically()) {
-            // A node that was away came back without replicas, because they were rebuilt on other nodes.
-            if (back.stream().anyMatch(node -> topology.partitionsOn(node).isEmpty())) {
-                writes.add(new TopologyCommand.Rebalance(Optional.empty()));
+            // These nodes were lost, so their replicas were rebuilt elsewhere, and tables were placed without them.
+            if (!back.isEmpty()) {
+                writes.add(new Ordered(new Order.Rebalance(Optional.empty(), OptionalLong.empty()), up));
                 balanced.clear();
             }
         } else {
-            balanced.addAll(dueByNodes(topology));
+            // They are reported until the topology shows it.
+            dueByNodes.addAll(newlyDueByNodes(topology));
+            dueByNodes.removeIf(
+                    table -> topology.table(table).filter(TableInfo::balanceDue).isEmpty());
+            balanced.addAll(dueByNodes);
         }
-        writes.addAll(about(List.copyOf(balanced), TopologyCommand.ReportBalanced::new));
+        writes.addAll(commandFor(
+                List.copyOf(balanced), tables -> new TopologyCommand.ReportBalanced(topology.epoch(), tables)));
         return writes;
     }
 
     /** Tables that became due for balancing by a change of the nodes, not by an administrator's order. */
-    private List<String> dueByNodes(Topology topology) {
+    private List<String> newlyDueByNodes(Topology topology) {
         if (last.isEmpty() || List.copyOf(last.get().nodes()).equals(List.copyOf(topology.nodes()))) {
             return List.of();
         }
@@ -213,12 +226,11 @@ public final class Conductor {
     }
 
     /** Commands that remove the nodes that were given up and hold nothing any more. */
-    private List<TopologyCommand> removals(Topology topology, Nodes nodes) {
+    private List<TopologyCommand> removals(Topology topology, Set<NodeId> up) {
         return topology.nodes().stream()
                 .filter(node ->
                         node.orders().lost() && topology.partitionsOn(node.id()).isEmpty())
-                .<TopologyCommand>map(node ->
-                        new TopologyCommand.RemoveNode(node.id(), !nodes.up().contains(node.id()), nodes.up()))
+                .<TopologyCommand>map(node -> new Ordered(new Order.RemoveNode(node.id(), !up.contains(node.id())), up))
                 .toList();
     }
 

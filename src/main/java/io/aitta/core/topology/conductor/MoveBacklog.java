@@ -24,9 +24,9 @@ import java.util.function.BiFunction;
 import java.util.function.ToIntFunction;
 
 /**
- * The planned moves that have not begun. Planning a large cluster takes long, so a plan is kept until all its moves
- * have begun, or until the facts behind it change: nodes, tables, which nodes are up, or a move that has failed. Not
- * thread-safe.
+ * The planned moves that have not begun. Planning a large cluster takes long, so a plan is kept until all its moves that
+ * can begin have begun, or until the facts behind it change: nodes, tables, which nodes are up, or a move that has failed.
+ * Not thread-safe.
  */
 final class MoveBacklog {
     /** The maximum number of new plans after changed preferences, while nothing else changes. */
@@ -44,7 +44,8 @@ final class MoveBacklog {
             Set<NodeId> lost,
             int recovering,
             int wantedByHand,
-            long takenBack) {}
+            int keepingLearners,
+            long lastCancelled) {}
 
     /** The number of moves that have begun and that are in progress. */
     private record Progress(long begun, int underWay) {}
@@ -70,11 +71,14 @@ final class MoveBacklog {
                 times.lost(),
                 sum(topology, partition -> partition.recovering() ? 1 : 0),
                 sum(topology, PartitionInfo::replicasWanted),
-                lastTakenBack(topology.moves()));
+                sum(topology, partition -> partition.keepsLearners() ? 1 : 0),
+                lastCancelled(topology.moves()));
         Map<PartitionId, Move> underWay = topology.moves().byPartition();
         waiting.removeIf(planned -> underWay.containsKey(planned.partition()) || !fits(planned, topology));
         boolean isNew = !present.equals(grounds) || !progress(topology).equals(plannedAt);
-        boolean isUsedUp = waiting.isEmpty() && (isNew || preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
+        // Moves that have to wait for a node do not delay what other partitions need next.
+        boolean isUsedUp = waiting.stream().noneMatch(planned -> canBegin(planned, topology, times))
+                && (isNew || preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
         if (!present.equals(grounds) || isUsedUp) {
             preferenceRounds = isNew ? 0 : preferenceRounds;
             grounds = present;
@@ -94,7 +98,7 @@ final class MoveBacklog {
                 topology.moves().begun(), topology.moves().underWay().size());
     }
 
-    private static long lastTakenBack(Moves moves) {
+    private static long lastCancelled(Moves moves) {
         return moves.ended().stream()
                 .filter(ended -> ended.outcome() != EndedMove.Outcome.DONE)
                 .mapToLong(ended -> ended.move().id())
@@ -113,7 +117,10 @@ final class MoveBacklog {
         return waiting.size();
     }
 
-    /** Partitions that should prefer another primary. Each plan returns them once. */
+    /**
+     * Partitions that should prefer another primary. Each plan returns them once. If the new primary is not a voter yet, the end of
+     * its move leads to another plan.
+     */
     List<Preference> takePreferences(Topology topology) {
         if (arePreferencesGiven) {
             return List.of();
@@ -122,7 +129,8 @@ final class MoveBacklog {
         preferenceRounds = plan.preferences().isEmpty() ? 0 : preferenceRounds + 1;
         return plan.preferences().stream()
                 .filter(wanted -> topology.partition(wanted.partition())
-                        .filter(held -> !held.preferredPrimary().equals(wanted.primary()))
+                        .filter(held -> !held.preferredPrimary().equals(wanted.primary())
+                                && held.voters().contains(wanted.primary()))
                         .isPresent())
                 .toList();
     }
@@ -145,7 +153,7 @@ final class MoveBacklog {
      * The moves that may begin now, the most urgent first, within the limits. Moves of groups without a majority do not count
      * towards the limits, because they cannot continue. No move begins in such a group.
      */
-    List<PlannedMove> takeUp(Topology topology, NodeTimes times) {
+    List<PlannedMove> begin(Topology topology, NodeTimes times) {
         var load = new HashMap<NodeId, Integer>();
         int active = 0;
         for (Move move : topology.moves().underWay()) {

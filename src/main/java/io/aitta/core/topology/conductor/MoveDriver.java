@@ -30,7 +30,7 @@ final class MoveDriver {
     /** For each move, the time since which a learner has its copy but still lags. */
     private final Map<Long, Long> laggingSince = new HashMap<>();
     /** The reasons for which this orchestrator has cancelled moves. */
-    private final Map<Long, String> takenBack = new HashMap<>();
+    private final Map<Long, String> cancelReasons = new HashMap<>();
 
     private List<MoveEnd> ends = new ArrayList<>();
     private List<Preference> promoted = new ArrayList<>();
@@ -55,7 +55,7 @@ final class MoveDriver {
     private void forgetOthers(Set<Long> ids) {
         seen.keySet().retainAll(ids);
         laggingSince.keySet().retainAll(ids);
-        takenBack.keySet().retainAll(ids);
+        cancelReasons.keySet().retainAll(ids);
     }
 
     List<MoveEnd> ends() {
@@ -77,17 +77,17 @@ final class MoveDriver {
                         ? last
                         : new Seen(move, now.topology().epoch()));
         PartitionReport told = now.report(move.partition());
-        PartitionReport report = isOfUse(told, partition, present) ? told : null;
-        String hopeless = move.cancelling() ? "" : hopeless(move, partition, now);
-        if (!hopeless.isEmpty() && (report == null || MoveSteps.canBeTakenBack(move, report))) {
-            takenBack.put(move.id(), hopeless);
+        PartitionReport report = isCurrent(told, partition, present) ? told : null;
+        String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
+        if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
+            cancelReasons.put(move.id(), reasonToCancel);
             cancels.add(move.id());
-        } else if (report != null && !isNews(move, partition, report)) {
+        } else if (report != null && !isNewlyPromoted(move, partition, report)) {
             step(move, report, now);
         }
     }
 
-    private static boolean isOfUse(PartitionReport report, PartitionInfo partition, Seen present) {
+    private static boolean isCurrent(PartitionReport report, PartitionInfo partition, Seen present) {
         return report != null
                 && !present.epoch.isNewerThan(report.epoch())
                 && !partition.term().isNewerThan(report.term());
@@ -97,8 +97,8 @@ final class MoveDriver {
      * Whether a learner has become a voter and the topology does not know it yet. The topology must know it before another voter
      * is removed.
      */
-    private boolean isNews(Move move, PartitionInfo partition, PartitionReport report) {
-        boolean isNews = report.serving()
+    private boolean isNewlyPromoted(Move move, PartitionInfo partition, PartitionReport report) {
+        boolean isNewlyPromoted = report.serving()
                 && report.settled()
                 && move.to()
                         .filter(report.membership()::isVoter)
@@ -106,15 +106,15 @@ final class MoveDriver {
                         .filter(replica -> replica.role() == ReplicaInfo.Role.LEARNER)
                         .isPresent()
                 && move.role() == ReplicaInfo.Role.VOTER
-                && !(move.cancelling() && MoveSteps.canBeTakenBack(move, report));
-        if (isNews) {
+                && !(move.cancelling() && MoveSteps.canBeCancelled(move, report));
+        if (isNewlyPromoted) {
             promoted.add(new Preference(move.partition(), move.to().orElseThrow()));
         }
-        return isNews;
+        return isNewlyPromoted;
     }
 
     /** The reason to cancel the move; empty if there is none. */
-    private String hopeless(Move move, PartitionInfo partition, Situation now) {
+    private String reasonToCancel(Move move, PartitionInfo partition, Situation now) {
         NodeTimes times = now.times();
         if (move.to().isPresent()) {
             NodeId to = move.to().get();
@@ -158,8 +158,8 @@ final class MoveDriver {
         if (end.outcome() != Outcome.CANCELLED) {
             return end;
         }
-        String why = takenBack.containsKey(move.id())
-                ? takenBack.get(move.id())
+        String why = cancelReasons.containsKey(move.id())
+                ? cancelReasons.get(move.id())
                 : move.to()
                         .filter(to -> !times.isUp(to))
                         .map(MoveDriver::isAway)

@@ -21,7 +21,7 @@ import java.util.Optional;
  * <pre>
  *   normal:     AddLearner, full copy and catch-up (SlowDown if necessary), Promote,
  *               Transfer if the old replica is the primary, Remove the old replica, done
- *   cancelled:  Remove the new replica, done. If it is too late for this ({@link #canBeTakenBack}), continue as normal
+ *   cancelled:  Remove the new replica, done. If it is too late for this ({@link #canBeCancelled}), continue as normal
  * </pre>
  *
  * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority of the
@@ -61,14 +61,14 @@ public final class MoveSteps {
         } else if (!report.settled()) {
             return new Next.Wait("agreeing on the members");
         }
-        return move.cancelling() && canBeTakenBack(move, report) ? takeBack(move, report) : goForward(move, report);
+        return move.cancelling() && canBeCancelled(move, report) ? cancel(move, report) : advance(move, report);
     }
 
     /**
      * Whether a move can still be cancelled. It is too late when the new replica is the primary, or has replaced the old one in
      * the group: the move must then be finished.
      */
-    public static boolean canBeTakenBack(Move move, PartitionReport report) {
+    public static boolean canBeCancelled(Move move, PartitionReport report) {
         boolean isPrimary = move.to().filter(report.primary()::equals).isPresent();
         Membership members = report.membership();
         boolean isOut = move.from().filter(from -> !members.contains(from)).isPresent();
@@ -78,17 +78,19 @@ public final class MoveSteps {
         return !isPrimary && !(isOut && isIn);
     }
 
-    private static Next takeBack(Move move, PartitionReport report) {
+    private static Next cancel(Move move, PartitionReport report) {
         Optional<NodeId> added = move.to().filter(report.membership()::contains);
         return added.isPresent() ? remove(added.get(), report) : end(move, Outcome.CANCELLED, "");
     }
 
-    private static Next goForward(Move move, PartitionReport report) {
-        return move.to().flatMap(to -> bringIn(to, move, report)).orElseGet(() -> letGo(move, report));
+    private static Next advance(Move move, PartitionReport report) {
+        return move.to()
+                .flatMap(to -> nextForNewReplica(to, move, report))
+                .orElseGet(() -> nextForOldReplica(move, report));
     }
 
     /** The next step for the new replica; empty if it has its final role. */
-    private static Optional<Next> bringIn(NodeId to, Move move, PartitionReport report) {
+    private static Optional<Next> nextForNewReplica(NodeId to, Move move, PartitionReport report) {
         Membership members = report.membership();
         if (members.isVoter(to)) {
             return Optional.empty();
@@ -110,7 +112,7 @@ public final class MoveSteps {
                 : Optional.of(new Next.Wait("waiting for a majority"));
     }
 
-    private static Next letGo(Move move, PartitionReport report) {
+    private static Next nextForOldReplica(Move move, PartitionReport report) {
         Optional<NodeId> leaving = move.from().filter(report.membership()::contains);
         if (leaving.isEmpty()) {
             return end(move, Outcome.DONE, "");
@@ -119,8 +121,8 @@ public final class MoveSteps {
         if (report.membership().voters().equals(List.of(from))) {
             return end(move, Outcome.FAILED, from + " holds the only voter");
         } else if (from.equals(report.primary())) {
-            return handOver(move, report);
-        } else if (!isReplaced(move, report) && !isInTheWay(from, report)) {
+            return transferPrimary(move, report);
+        } else if (!mayBeRemoved(move, report) && !blocksMajority(from, report)) {
             return new Next.Wait("waiting for the remaining replicas");
         }
         return remove(from, report);
@@ -131,7 +133,7 @@ public final class MoveSteps {
      * voters must be reachable, unless an administrator ordered the removal, or the old replica is a learner or unreachable
      * itself.
      */
-    private static boolean isReplaced(Move move, PartitionReport report) {
+    private static boolean mayBeRemoved(Move move, PartitionReport report) {
         if (move.to().isPresent()) {
             return report.isReachable(move.to().get());
         }
@@ -146,14 +148,14 @@ public final class MoveSteps {
      * Whether an unreachable replica should be removed before its successor is ready, so that the remaining voters have a
      * majority.
      */
-    private static boolean isInTheWay(NodeId from, PartitionReport report) {
+    private static boolean blocksMajority(NodeId from, PartitionReport report) {
         return !report.isReachable(from) && !isMajorityReachable(report.membership(), report);
     }
 
     /**
      * Transfers the primary role to the new replica if it lacks only a few entries, otherwise to the voter with the longest log.
      */
-    private static Next handOver(Move move, PartitionReport report) {
+    private static Next transferPrimary(Move move, PartitionReport report) {
         Optional<NodeId> successor = move.to().filter(to -> canTakeOver(to, report));
         return successor
                 .or(() -> report.membership().voters().stream()
@@ -209,23 +211,23 @@ public final class MoveSteps {
         PartitionInfo partition = known.get();
         Move move = topology.moves().byPartition().get(order.partition());
         if (order instanceof StepOrder.AddLearner add) {
-            return isBroughtIn(add.learner(), move);
+            return isAddedBy(add.learner(), move);
         } else if (order instanceof StepOrder.Promote promote) {
-            return isBroughtIn(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
+            return isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
         } else if (order instanceof StepOrder.Remove remove) {
-            return !partition.isHeldBy(remove.member()) || isTakenOut(remove, move);
+            return !partition.isHeldBy(remove.member()) || isRemovedBy(remove, move);
         } else if (order instanceof StepOrder.Recover recover) {
             return partition.recovering() && partition.voters().equals(recover.survivors());
         }
         return true;
     }
 
-    private static boolean isBroughtIn(NodeId learner, Move move) {
+    private static boolean isAddedBy(NodeId learner, Move move) {
         // A move that was cancelled too late is finished, but no learner has to be added for it any more.
         return move != null && !move.cancelling() && move.to().equals(Optional.of(learner));
     }
 
-    private static boolean isTakenOut(StepOrder.Remove remove, Move move) {
+    private static boolean isRemovedBy(StepOrder.Remove remove, Move move) {
         if (move == null) {
             return false;
         }

@@ -22,7 +22,7 @@ final class NodeTimes {
     private long nowNanos;
 
     /** @return the nodes that are back and no longer count as lost */
-    Set<NodeId> update(Topology topology, Conductor.Nodes nodes, long now, long lostAfterNanos) {
+    Set<NodeId> update(Topology topology, Set<NodeId> reachable, long now, long lostAfterNanos) {
         nowNanos = now;
         var present = new HashSet<NodeId>();
         var gone = new HashSet<NodeId>();
@@ -30,30 +30,30 @@ final class NodeTimes {
         for (NodeInfo node : topology.nodes()) {
             NodeId id = node.id();
             known.add(id);
-            boolean isUp = nodes.up().contains(id) && !nodes.unreachable().contains(id);
+            boolean isUp = reachable.contains(id);
             if (isUp) {
                 awaySince.remove(id);
                 upSince.putIfAbsent(id, now);
+                present.add(id);
             } else {
                 upSince.remove(id);
                 awaySince.putIfAbsent(id, now);
             }
             if (node.orders().lost() || awayFor(id) >= lostAfterNanos) {
                 gone.add(id);
-            } else if (isUp) {
-                present.add(id);
             }
         }
         upSince.keySet().retainAll(known);
         awaySince.keySet().retainAll(known);
         var back = new HashSet<>(lost);
         back.retainAll(present);
+        back.removeAll(gone);
         up = Set.copyOf(present);
         lost = Set.copyOf(gone);
         return back;
     }
 
-    /** Nodes that can be reached and were not given up. */
+    /** Nodes that can be reached. A node that was given up may be among them: its groups still need its vote. */
     Set<NodeId> up() {
         return up;
     }

@@ -8,34 +8,27 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** A partition as it will be after its move in progress, if it has one. Nodes are identified by their positions. */
-final class Holding {
-    private final PartitionInfo info;
-    private final Move move;
-    private final int wanted;
-    private final List<Integer> voters = new ArrayList<>();
-    private final List<Integer> learners = new ArrayList<>();
-
-    /**
-     * @param move the move of this partition that is in progress; null if there is none
-     * @param wanted wanted number of voters, at least 1
-     */
-    Holding(PartitionInfo info, Move move, int wanted, PlanNodes nodes) {
-        this.info = info;
-        this.move = move;
-        this.wanted = wanted;
+/**
+ * A partition as it will be after its move in progress, if it has one. Nodes are identified by their positions.
+ *
+ * @param move the move of this partition that is in progress; null if there is none
+ * @param wanted wanted number of voters, at least 1
+ * @param voters in order of preference; this order may be changed
+ */
+record Holding(
+        PartitionInfo info, Move move, int wanted, PlanNodes nodes, List<Integer> voters, List<Integer> learners) {
+    static Holding of(PartitionInfo info, Move move, int wanted, PlanNodes nodes) {
+        var holding = new Holding(info, move, wanted, nodes, new ArrayList<>(), new ArrayList<>());
         PartitionInfo after = move == null ? info : move.ended(info, !move.cancelling());
         for (ReplicaInfo replica : after.replicas()) {
-            (replica.role() == ReplicaInfo.Role.VOTER ? voters : learners).add(nodes.position(replica.node()));
+            var alike = replica.role() == ReplicaInfo.Role.VOTER ? holding.voters : holding.learners;
+            alike.add(nodes.position(replica.node()));
         }
+        return holding;
     }
 
     PartitionId id() {
         return info.id();
-    }
-
-    PartitionInfo info() {
-        return info;
     }
 
     boolean isMoving() {
@@ -43,23 +36,10 @@ final class Holding {
     }
 
     /** Whether the node's replica is being removed. */
-    boolean isLeaving(int node, PlanNodes nodes) {
+    boolean isLeaving(int node) {
         return isMoving()
                 && !move.cancelling()
                 && move.from().filter(nodes.id(node)::equals).isPresent();
-    }
-
-    int wanted() {
-        return wanted;
-    }
-
-    /** The voters in order of preference. */
-    List<Integer> voters() {
-        return voters;
-    }
-
-    List<Integer> learners() {
-        return learners;
     }
 
     boolean isHeldBy(int node) {
@@ -67,16 +47,16 @@ final class Holding {
     }
 
     /** Whether a majority of the voters is up. Otherwise the group cannot be changed. */
-    boolean hasMajority(PlanNodes nodes) {
-        return 2 * upWithout(-1, nodes) > voters.size();
+    boolean hasMajority() {
+        return 2 * upWithout(-1) > voters.size();
     }
 
     /** Whether the other voters still have a majority that is up. */
-    boolean canSpare(int voter, PlanNodes nodes) {
-        return 2 * upWithout(voter, nodes) > voters.size() - 1;
+    boolean canSpare(int voter) {
+        return 2 * upWithout(voter) > voters.size() - 1;
     }
 
-    private int upWithout(int without, PlanNodes nodes) {
+    private int upWithout(int without) {
         int up = 0;
         for (int voter : voters) {
             up += voter != without && nodes.isUp(voter) ? 1 : 0;
@@ -85,7 +65,7 @@ final class Holding {
     }
 
     /** The number of nodes that can keep the partition, whether they are up or down now. */
-    int staying(PlanNodes nodes) {
+    int staying() {
         return (int) IntStream.range(0, nodes.count())
                 .filter(node -> !nodes.isLost(node) && !nodes.isDraining(node))
                 .filter(node -> nodes.weight(node) > 0 || isHeldBy(node))
@@ -93,7 +73,7 @@ final class Holding {
     }
 
     /** The number of voters in a zone, without a given one. */
-    int votersIn(int zone, int without, PlanNodes nodes) {
+    int votersIn(int zone, int without) {
         int count = 0;
         for (int voter : voters) {
             if (voter != without && nodes.zoneOf(voter) == zone) {

@@ -1,14 +1,16 @@
 package io.aitta.core.topology.planner;
 
+import io.aitta.core.PartitionId;
 import io.aitta.core.topology.Move.Cause;
 import io.aitta.core.topology.PlannedMove;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.IntStream;
+import java.util.TreeMap;
 
 /**
  * Moves learners within their zones, from the nodes that hold most of the table for their weight to those that hold least, as
@@ -16,24 +18,29 @@ import java.util.stream.IntStream;
  * so the moves come to an end. There are few moves, but not always the fewest.
  */
 final class LearnerBalance {
-    private final List<Holding> holdings;
     private final PlanNodes nodes;
     private final Upkeep upkeep;
     private final TableLoad load;
-    private final Set<Holding> taken = new HashSet<>();
+    /** By node: the partitions whose learner on that node can move. */
+    private final Map<Integer, List<Holding>> movable = new TreeMap<>();
+
+    private final Set<PartitionId> taken = new HashSet<>();
 
     LearnerBalance(List<Holding> holdings, PlanNodes nodes, Upkeep upkeep, TableLoad load) {
-        this.holdings = holdings;
         this.nodes = nodes;
         this.upkeep = upkeep;
         this.load = load;
+        for (Holding holding : holdings) {
+            if (!holding.isMoving() && holding.hasMajority()) {
+                holding.learners().stream().filter(nodes::isUp).forEach(node -> movable.computeIfAbsent(
+                                node, any -> new ArrayList<>())
+                        .add(holding));
+            }
+        }
     }
 
     List<PlannedMove> moves() {
         var moves = new ArrayList<PlannedMove>();
-        if (holdings.stream().allMatch(holding -> holding.learners().isEmpty())) {
-            return moves;
-        }
         for (Optional<PlannedMove> next = next(); next.isPresent(); next = next()) {
             moves.add(next.get());
             load.apply(next.get());
@@ -42,8 +49,7 @@ final class LearnerBalance {
     }
 
     private Optional<PlannedMove> next() {
-        return IntStream.range(0, nodes.count())
-                .boxed()
+        return movable.keySet().stream()
                 .sorted(Comparator.<Integer, Boolean>comparing(node -> nodes.weight(node) > 0)
                         .thenComparing((one, other) -> load.compareFilled(other, one, 0)))
                 .flatMap(from -> moveFrom(from).stream())
@@ -51,16 +57,12 @@ final class LearnerBalance {
     }
 
     private Optional<PlannedMove> moveFrom(int from) {
-        for (Holding holding : holdings) {
-            boolean fits = holding.learners().contains(from)
-                    && !holding.isMoving()
-                    && nodes.isUp(from)
-                    && holding.hasMajority(nodes)
-                    && !taken.contains(holding);
-            Optional<Integer> to =
-                    fits ? upkeep.nodeForLearner(holding, List.of(), nodes.zoneOf(from)) : Optional.empty();
+        for (Holding holding : movable.get(from)) {
+            Optional<Integer> to = taken.contains(holding.id())
+                    ? Optional.empty()
+                    : upkeep.nodeForLearner(holding, List.of(), nodes.zoneOf(from));
             if (to.filter(node -> load.isEvenerAt(node, from)).isPresent()) {
-                taken.add(holding);
+                taken.add(holding.id());
                 return Optional.of(upkeep.replaceLearner(holding, from, to.get(), Cause.BALANCE));
             }
         }

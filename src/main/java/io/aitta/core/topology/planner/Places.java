@@ -63,7 +63,7 @@ final class Places {
             boolean isVoter = holding.voters().contains(position);
             boolean isLearner =
                     holding.learners().contains(position) && table.learners().containsKey(zone);
-            if (holding.hasMajority(nodes) && (isVoter || isLearner)) {
+            if (holding.hasMajority() && (isVoter || isLearner)) {
                 UnmovableReplicas ofAll = isVoter ? ofVoters(table, holding) : ofLearners(table, holding, zone);
                 if (ofAll.replicas() > 0) {
                     found.merge(List.of(ofAll.table(), ofAll.zone()), ofAll.ofOneNode(), UnmovableReplicas::and);
@@ -81,7 +81,7 @@ final class Places {
     }
 
     private Holding holding(TableInfo table, PartitionInfo partition) {
-        return new Holding(partition, underWay.get(partition.id()), table.replicasWantedOf(partition), nodes);
+        return Holding.of(partition, underWay.get(partition.id()), table.replicasWantedOf(partition), nodes);
     }
 
     private UnmovableReplicas ofVoters(TableInfo table, Holding holding) {
@@ -94,7 +94,7 @@ final class Places {
         }
         int needed = Math.min(holding.wanted(), present);
         if (table.isMeta()) {
-            int enough = Upkeep.enoughOfMeta(holding, nodes);
+            int enough = Upkeep.enoughOfMeta(holding);
             needed = enough > 0 ? Math.min(needed, enough) : needed;
         }
         return new UnmovableReplicas(

@@ -42,7 +42,7 @@ final class PlanNodes {
             zoneOf[node] = zones.get(info.zone());
             weights[node] = info.weight();
             lost[node] = info.orders().lost() || conditions.lost().contains(info.id());
-            up[node] = !lost[node] && conditions.up().contains(info.id());
+            up[node] = conditions.up().contains(info.id());
         }
     }
 
@@ -71,6 +71,7 @@ final class PlanNodes {
         return weights[node];
     }
 
+    /** Whether the node can be reached, even if it was given up. */
     boolean isUp(int node) {
         return up[node];
     }
@@ -79,7 +80,7 @@ final class PlanNodes {
         return lost[node];
     }
 
-    /** Whether an administrator has given the node up. Its replicas then count for nothing. */
+    /** Whether an administrator has given the node up. Its replicas then count as lost. */
     boolean isGoneForGood(int node) {
         return infos.get(node).orders().lost();
     }

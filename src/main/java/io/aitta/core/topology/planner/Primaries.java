@@ -53,7 +53,7 @@ final class Primaries {
         holding.info().voters().stream()
                 .map(nodes::position)
                 .filter(holding.voters()::contains)
-                .filter(node -> nodes.isUp(node) && !nodes.isDraining(node) && !holding.isLeaving(node, nodes))
+                .filter(node -> nodes.isUp(node) && !nodes.isDraining(node) && !holding.isLeaving(node))
                 .min(Comparator.comparingDouble(node -> (led[node] + 1.0) / nodes.weight(node)))
                 .ifPresent(node -> prefer(holding, node));
     }

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
  * table never needs such a move.
  */
 final class Roundings {
-    // Differences that are no more than errors of floating point do not count.
+    // Slightly below 1, because of floating-point errors.
     private static final double ONE = 1 - 1e-6;
 
     private final List<TablePlan> tables;
@@ -23,7 +23,7 @@ final class Roundings {
     // For each node, the number of voters of all tables that it has beyond its share.
     private final double[] beyond;
 
-    /** @param tables for which nothing is planned yet */
+    /** @param tables the tables, before any of their moves are planned */
     Roundings(List<TablePlan> tables, PlanNodes nodes) {
         this.tables = tables;
         this.nodes = nodes;

@@ -14,10 +14,10 @@ final class Shares {
     private Shares() {}
 
     /**
-     * The parts at the level at which they add up to {@code total}.
+     * Finds the level at which the parts add up to {@code total}, by bisection, and returns these parts.
      *
-     * @param parts gives the parts at a level; none must ever decrease with the level
-     * @param top a level at which the parts have reached {@code total}
+     * @param parts computes the parts at a level; a higher level must not make any part smaller
+     * @param top a level at which the parts add up to at least {@code total}
      */
     static double[] filled(DoubleFunction<double[]> parts, double total, double top) {
         double low = 0;
@@ -34,10 +34,10 @@ final class Shares {
     }
 
     /**
-     * Parts in proportion to the weights, none above its cap, that add up to {@code total}.
+     * Divides {@code total} in proportion to the weights. No part exceeds its cap.
      *
      * @param weights above 0
-     * @param caps with a sum of at least {@code total}
+     * @param caps the maximum of each part; their sum is at least {@code total}
      */
     static double[] proportional(int[] weights, int[] caps, double total) {
         IntStream all = IntStream.range(0, weights.length);

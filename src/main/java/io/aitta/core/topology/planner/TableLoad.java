@@ -38,7 +38,7 @@ final class TableLoad {
             if (!nodes.mayGet(node) || holding.isHeldBy(node) || !allowed.test(node)) {
                 continue;
             }
-            int inZone = holding.votersIn(nodes.zoneOf(node), leaving, nodes);
+            int inZone = holding.votersIn(nodes.zoneOf(node), leaving);
             if (best < 0 || inZone < bestInZone || inZone == bestInZone && compareFilled(node, best, 1) < 0) {
                 best = node;
                 bestInZone = inZone;

@@ -29,7 +29,7 @@ final class TablePlan {
         balancing = table.balanceDue() && !topology.moves().balancingPaused();
         for (PartitionInfo partition : topology.partitionsOf(table.name())) {
             int wanted = table.replicasWantedOf(partition);
-            var holding = new Holding(partition, underWay.get(partition.id()), wanted, nodes);
+            var holding = Holding.of(partition, underWay.get(partition.id()), wanted, nodes);
             holding.voters().forEach(node -> nodes.carryMore(node, 1));
             holdings.add(holding);
         }

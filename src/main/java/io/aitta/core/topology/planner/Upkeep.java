@@ -18,26 +18,17 @@ import java.util.Optional;
  * Voters have priority over learners in everything, because otherwise the learner would be added again immediately.
  *
  * <p>{@code _meta} should have an odd number of voters, because an additional one increases the majority but does not help when
- * one is lost. So voters are added in pairs if there are nodes for both, and one of an even number is removed. Two voters are
- * never reduced to one, because then a single disk failure could lose the topology.
+ * one is lost. So voters are added in pairs if there are nodes for both, and one of an even number is removed, unless an
+ * administrator has ordered this number. Two voters are never reduced to one, because then a single disk failure could lose the
+ * topology.
  */
-final class Upkeep {
-    private final TableInfo table;
-    private final PlanNodes nodes;
-    private final TableLoad load;
-
-    Upkeep(TableInfo table, PlanNodes nodes, TableLoad load) {
-        this.table = table;
-        this.nodes = nodes;
-        this.load = load;
-    }
-
+record Upkeep(TableInfo table, PlanNodes nodes, TableLoad load) {
     /**
      * @param holding a partition without a move in progress
      * @param target nodes that should have its voters when the table is balanced; used if there is a choice; may be empty
      */
     Optional<PlannedMove> moveFor(Holding holding, List<Integer> target) {
-        if (!holding.hasMajority(nodes)) {
+        if (!holding.hasMajority()) {
             return Optional.empty();
         }
         Optional<PlannedMove> ofVoters = repair(holding, target)
@@ -68,7 +59,7 @@ final class Upkeep {
                 return replaced;
             }
             // If the node may come back, it keeps its replica.
-            if ((needless || nodes.isGoneForGood(voter)) && holding.canSpare(voter, nodes)) {
+            if ((needless || nodes.isGoneForGood(voter)) && holding.canSpare(voter)) {
                 return Optional.of(remove(holding, voter, Cause.REPAIR));
             }
         }
@@ -108,9 +99,14 @@ final class Upkeep {
             if (replaced.isPresent()) {
                 return replaced;
             }
-            int enough = table.isMeta() ? enoughOfMeta(holding, nodes) : Integer.MAX_VALUE;
-            if (enough > 0 && holding.voters().size() > enough && holding.canSpare(voter, nodes)) {
-                return Optional.of(remove(holding, voter, Cause.DRAIN));
+            int enough = table.isMeta() ? enoughOfMeta(holding) : Integer.MAX_VALUE;
+            if (enough > 0 && holding.voters().size() > enough && holding.canSpare(voter)) {
+                // No copy that is up is removed while another one is lost.
+                return holding.voters().stream()
+                        .filter(nodes::isLost)
+                        .findFirst()
+                        .map(lost -> remove(holding, lost, Cause.REPAIR))
+                        .or(() -> Optional.of(remove(holding, voter, Cause.DRAIN)));
             }
         }
         return Optional.empty();
@@ -133,8 +129,7 @@ final class Upkeep {
         best = load.bestFor(holding, leaving, any -> true);
         boolean asGood = ordered >= 0
                 && canGet(holding, ordered)
-                && holding.votersIn(nodes.zoneOf(ordered), leaving, nodes)
-                        <= holding.votersIn(nodes.zoneOf(best), leaving, nodes);
+                && holding.votersIn(nodes.zoneOf(ordered), leaving) <= holding.votersIn(nodes.zoneOf(best), leaving);
         return asGood ? ordered : best;
     }
 
@@ -151,19 +146,22 @@ final class Upkeep {
 
     private Optional<PlannedMove> trim(Holding holding, List<Integer> target) {
         int voters = holding.voters().size();
-        boolean needlessOfMeta = table.isMeta() && voters % 2 == 0 && voters > 2;
+        boolean isByHand = holding.info().replicasWanted() == voters
+                && holding.voters().stream().noneMatch(nodes::isLost);
+        boolean needlessOfMeta = table.isMeta() && voters % 2 == 0 && voters > 2 && !isByHand;
         if (voters <= holding.wanted() && !needlessOfMeta) {
             return Optional.empty();
         }
         // If there is no other difference, the last one in the order is removed.
-        Comparator<Integer> byUse = Comparator.<Integer, Boolean>comparing(node -> !nodes.isDraining(node))
+        Comparator<Integer> byUse = Comparator.<Integer, Boolean>comparing(node -> !nodes.isLost(node))
+                .thenComparing(node -> !nodes.isDraining(node))
                 .thenComparing(node -> nodes.weight(node) > 0)
                 .thenComparing(node -> target.isEmpty() || target.contains(node))
-                .thenComparing(node -> -holding.votersIn(nodes.zoneOf(node), -1, nodes))
+                .thenComparing(node -> -holding.votersIn(nodes.zoneOf(node), -1))
                 .thenComparing((one, other) -> load.compareFilled(other, one, 0))
                 .thenComparing(node -> -holding.voters().indexOf(node));
         return holding.voters().stream()
-                .filter(voter -> holding.canSpare(voter, nodes))
+                .filter(holding::canSpare)
                 .min(byUse)
                 .map(voter -> remove(holding, voter, Cause.EXCESS));
     }
@@ -172,8 +170,8 @@ final class Upkeep {
      * How many voters {@code _meta} should have: fewer than wanted if too few nodes can keep it, and always an odd number. 0 or
      * less: no node can keep it.
      */
-    static int enoughOfMeta(Holding holding, PlanNodes nodes) {
-        return odd(Math.min(holding.wanted(), holding.staying(nodes)));
+    static int enoughOfMeta(Holding holding) {
+        return odd(Math.min(holding.wanted(), holding.staying()));
     }
 
     private static int odd(int count) {
@@ -200,6 +198,9 @@ final class Upkeep {
     }
 
     private Optional<PlannedMove> fillLearners(Holding holding, List<Integer> target) {
+        if (holding.info().keepsLearners()) {
+            return Optional.empty();
+        }
         return table.learners().entrySet().stream()
                 .filter(wanted -> learnersIn(holding, nodes.zone(wanted.getKey())) < wanted.getValue())
                 .flatMap(wanted -> nodeForLearner(holding, target, nodes.zone(wanted.getKey())).stream())
@@ -236,6 +237,9 @@ final class Upkeep {
     }
 
     private boolean isNeedless(Holding holding, int learner) {
+        if (holding.info().keepsLearners() && !nodes.isDraining(learner) && !nodes.isLost(learner)) {
+            return false;
+        }
         int zone = nodes.zoneOf(learner);
         int wanted = table.learners().entrySet().stream()
                 .filter(ofZone -> nodes.zone(ofZone.getKey()) == zone)

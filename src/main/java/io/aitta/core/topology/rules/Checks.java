@@ -2,7 +2,6 @@ package io.aitta.core.topology.rules;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
-import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Refusal;
@@ -11,6 +10,7 @@ import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.Topology;
 import java.util.Collection;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -40,13 +40,13 @@ final class Checks {
         }
     }
 
-    /** @param expected {@link Epoch#ZERO}: any epoch */
-    static void requireEpoch(Topology topology, Epoch expected) {
+    /** @param expected empty: any epoch */
+    static void requireEpoch(Topology topology, OptionalLong expected) {
         refuseIf(
-                !expected.equals(Epoch.ZERO) && !expected.equals(topology.epoch()),
+                expected.isPresent() && expected.getAsLong() != topology.epoch().value(),
                 Reason.STALE_EPOCH,
-                "the request is for epoch " + expected + " of the topology, but that is at epoch " + topology.epoch()
-                        + " now; read the topology again before you decide");
+                "the request is for epoch " + Long.toUnsignedString(expected.orElse(0))
+                        + ", but the topology is at epoch " + topology.epoch() + " now; read it again");
     }
 
     static TableInfo table(Topology topology, String name) {
@@ -63,18 +63,24 @@ final class Checks {
         return table(topology, name);
     }
 
-    static PartitionInfo partition(Topology topology, PartitionId id) {
-        TableInfo table = table(topology, id.table());
+    static PartitionInfo partition(Topology topology, String name, int number) {
+        int partitions = table(topology, name).partitions();
         refuseIf(
-                id.partition() >= table.partitions(),
+                number < 0 || number >= partitions,
                 Reason.PARTITION_NOT_FOUND,
-                "table '" + table.name() + "' has partitions 0 to " + (table.partitions() - 1) + ", not "
-                        + id.partition());
+                "table '" + name + "' has "
+                        + (partitions == 1 ? "partition 0 only" : "partitions 0 to " + (partitions - 1)) + ", not "
+                        + number);
+        return topology.partition(name, number).orElseThrow();
+    }
+
+    static PartitionInfo partition(Topology topology, PartitionId id) {
+        PartitionInfo partition = partition(topology, id.table(), id.partition());
         refuseIf(
-                topology.partition(id).isEmpty(),
+                !partition.id().equals(id),
                 Reason.TABLE_NOT_FOUND,
-                "table '" + table.name() + "' was dropped and created again; read the topology again");
-        return topology.partition(id).orElseThrow();
+                "table '" + id.table() + "' was dropped and created again; read the topology again");
+        return partition;
     }
 
     static NodeInfo node(Topology topology, NodeId node) {

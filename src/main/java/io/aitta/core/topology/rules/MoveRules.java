@@ -4,6 +4,7 @@ import io.aitta.core.NodeId;
 import io.aitta.core.topology.EndedMove;
 import io.aitta.core.topology.Move;
 import io.aitta.core.topology.Moves;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Preference;
@@ -13,6 +14,7 @@ import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.TopologyEvent;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -20,6 +22,8 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 
@@ -32,12 +36,11 @@ final class MoveRules {
 
     // ---- by order -----------------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> order(Topology topology, TopologyCommand.OrderMove order) {
-        PlannedMove asked = order.move();
-        Checks.requireEpoch(topology, order.expected());
-        PartitionInfo partition = Checks.partition(topology, asked.partition());
-        asked.from().ifPresent(from -> Checks.node(topology, from));
-        asked.to().ifPresent(to -> Checks.node(topology, to));
+    static List<TopologyEvent> order(Topology topology, Order.MoveReplica order, Ordered now) {
+        PartitionInfo partition = Checks.partition(topology, order.table(), order.partition());
+        Checks.requireEpoch(topology, order.expectedEpoch());
+        order.from().ifPresent(from -> Checks.node(topology, from));
+        order.to().ifPresent(to -> Checks.node(topology, to));
         Move underWay = topology.moves().byPartition().get(partition.id());
         if (underWay != null) {
             throw new Checks.Refused(
@@ -45,41 +48,45 @@ final class MoveRules {
                     Checks.name(partition.id()) + " has a move under way, number " + underWay.id()
                             + "; wait until it is over, or cancel it");
         }
-        checkNodes(partition, asked);
-        asked.to().ifPresent(to -> {
-            Checks.requireUp(to, order.up());
+        checkNodes(partition, order.from(), order.to());
+        order.to().ifPresent(to -> {
+            Checks.requireUp(to, now.up());
             Checks.requireNotDraining(Checks.node(topology, to));
         });
         // A replica that moves keeps its role.
-        ReplicaInfo.Role role = asked.to().isPresent() && asked.from().isPresent()
-                ? partition.replica(asked.from().get()).orElseThrow().role()
-                : asked.role();
-        var move = new PlannedMove(partition.id(), asked.to(), asked.from(), role, Move.Cause.ORDERED);
+        var role = order.to().isPresent() && order.from().isPresent()
+                ? partition.replica(order.from().get()).orElseThrow().role()
+                : order.learner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
+        var move = new PlannedMove(partition.id(), order.to(), order.from(), role, Move.Cause.ORDERED);
         checkNumber(partition, move);
-        checkQuorum(partition, move, order.up());
+        checkQuorum(partition, move, now.up());
 
-        var events = new ArrayList<TopologyEvent>();
-        events.add(new TopologyEvent.MovesBegun(
-                List.of(begun(move, topology.moves().begun() + 1, order.nowMillis()))));
+        Move begun = begun(move, topology.moves().begun() + 1, now.nowMillis());
         TableInfo table = topology.table(partition.id().table()).orElseThrow();
         int wanted = table.replicasWantedOf(partition);
+        int before = partition.voters().size();
         int after = votersAfter(partition, move);
-        boolean wouldBeUndone =
-                move.from().isEmpty() && after > wanted || move.to().isEmpty() && after < wanted;
-        if (wouldBeUndone) {
-            events.add(new TopologyEvent.ReplicasWanted(partition.id(), after == table.replicas() ? 0 : after));
-        }
-        return events;
+        boolean wouldBeUndone = after > before && after > wanted || after < before && after < wanted;
+        return wouldBeUndone
+                ? List.of(
+                        new TopologyEvent.MovesBegun(
+                                List.of(begun.withReplicasBefore(OptionalInt.of(partition.replicasWanted())))),
+                        new TopologyEvent.ReplicasWanted(partition.id(), after == table.replicas() ? 0 : after))
+                : List.of(new TopologyEvent.MovesBegun(List.of(begun)));
     }
 
-    private static void checkNodes(PartitionInfo partition, PlannedMove move) {
+    private static void checkNodes(PartitionInfo partition, Optional<NodeId> from, Optional<NodeId> to) {
         Checks.refuseIf(
-                move.from().isEmpty() && move.to().isEmpty(),
-                Reason.NOT_A_REPLICA,
+                from.isEmpty() && to.isEmpty(),
+                Reason.NODE_NOT_FOUND,
                 "no node is named; name the node that loses its replica of " + Checks.name(partition.id())
                         + ", the node that gets one, or both");
-        move.from().ifPresent(from -> Checks.requireReplica(partition, from));
-        move.to().flatMap(partition::replica).ifPresent(held -> {
+        Checks.refuseIf(
+                from.equals(to),
+                Reason.ALREADY_A_REPLICA,
+                "a node cannot give its replica of " + Checks.name(partition.id()) + " to itself; name another one");
+        from.ifPresent(node -> Checks.requireReplica(partition, node));
+        to.flatMap(partition::replica).ifPresent(held -> {
             throw new Checks.Refused(
                     Reason.ALREADY_A_REPLICA,
                     "node " + held.node() + " holds a replica of " + Checks.name(partition.id()) + " already"
@@ -95,7 +102,7 @@ final class MoveRules {
                 move.to().isPresent() && move.from().isEmpty() && alike >= TopologyState.MAX_REPLICAS,
                 Reason.BAD_REPLICAS,
                 Checks.name(partition.id()) + " has " + alike + " " + (isVoter ? "voters" : "learners")
-                        + ", the most there can be; remove one first");
+                        + ", which is the maximum; remove one first");
     }
 
     /** Refuses a move if the partition has no majority of voters that are up, now or after the move. */
@@ -143,7 +150,7 @@ final class MoveRules {
     // ---- by plan ------------------------------------------------------------------------------------------------
 
     static List<TopologyEvent> begin(Topology topology, TopologyCommand.BeginMoves begin) {
-        Checks.requireEpoch(topology, begin.expected());
+        Checks.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
         var taken = new HashSet<>(topology.moves().byPartition().keySet());
         var begun = new ArrayList<Move>();
         for (PlannedMove move : begin.moves()) {
@@ -157,7 +164,7 @@ final class MoveRules {
     private static boolean fits(Topology topology, PlannedMove move) {
         try {
             PartitionInfo partition = Checks.partition(topology, move.partition());
-            checkNodes(partition, move);
+            checkNodes(partition, move.from(), move.to());
             checkNumber(partition, move);
             move.to().ifPresent(to -> Checks.requireNotDraining(Checks.node(topology, to)));
             return votersAfter(partition, move) > 0;
@@ -170,15 +177,16 @@ final class MoveRules {
         return new Move(id, move.partition(), move.to(), move.from(), move.role(), move.cause(), false, nowMillis);
     }
 
-    // ---- going on and ending ------------------------------------------------------------------------------------
+    // ---- progress and end ---------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> cancel(Topology topology, TopologyCommand.CancelMove cancel) {
-        Move move = topology.moves().underWay(cancel.id()).orElseThrow(() -> isOver(topology.moves(), cancel.id()));
+    /** @param evenIfPromoted also cancel if the new replica is already a voter */
+    static List<TopologyEvent> cancel(Topology topology, long id, boolean evenIfPromoted) {
+        Move move = topology.moves().underWay(id).orElseThrow(() -> isOver(topology.moves(), id));
         if (move.cancelling()) {
             return List.of();
         }
         PartitionInfo partition = topology.partition(move.partition()).orElseThrow();
-        boolean isPromoted = !cancel.evenIfPromoted()
+        boolean isPromoted = !evenIfPromoted
                 && move.role() == ReplicaInfo.Role.VOTER
                 && move.to().filter(partition.voters()::contains).isPresent();
         if (isPromoted) {
@@ -204,23 +212,12 @@ final class MoveRules {
                 Reason.MOVE_NOT_CANCELLABLE, "move " + id + " is over" + how + "; to undo it, move the replica back");
     }
 
-    /** Restores the wanted number of replicas that a cancelled move has changed. */
-    private static Optional<TopologyEvent> wantedAgain(Topology topology, Move move) {
-        PartitionInfo partition = topology.partition(move.partition()).orElseThrow();
-        long present = partition.voters().stream()
-                .filter(voter -> !move.to().equals(Optional.of(voter)))
-                .count();
-        boolean addsVoter = move.from().isEmpty() && move.role() == ReplicaInfo.Role.VOTER;
-        boolean removesVoter = move.to().isEmpty()
-                && move.from().filter(partition.voters()::contains).isPresent();
-        TableInfo table = topology.table(move.partition().table()).orElseThrow();
-        int wanted = table.replicasWantedOf(partition);
-        boolean isItsDoing = move.cause() == Move.Cause.ORDERED
-                && (addsVoter && wanted == present + 1 || removesVoter && wanted == present - 1);
-        // The wanted number before the move was either the current number or that of the table.
-        int before = present == table.replicas() ? 0 : (int) present;
-        return isItsDoing && partition.replicasWanted() != before
-                ? Optional.of(new TopologyEvent.ReplicasWanted(partition.id(), before))
+    /** Restores the wanted number of replicas that the order for a move has changed. Empty if it did not change it. */
+    static Optional<TopologyEvent> wantedAgain(Topology topology, Move move) {
+        int wanted = topology.partition(move.partition()).orElseThrow().replicasWanted();
+        int before = move.replicasBefore().orElse(wanted);
+        return before != wanted
+                ? Optional.of(new TopologyEvent.ReplicasWanted(move.partition(), before))
                 : Optional.empty();
     }
 

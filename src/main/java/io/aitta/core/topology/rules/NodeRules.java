@@ -4,15 +4,18 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.NodeOrders;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.Refusal.Reason;
 import io.aitta.core.topology.RemovedNode;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.TopologyEvent;
 import io.aitta.core.topology.planner.UnmovableReplicas;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /** Rules for nodes that join and leave, and for the orders that they can get. */
@@ -58,7 +61,7 @@ final class NodeRules {
                 : withBalance(topology, new TopologyEvent.NodeChanged(changed), countsOtherwise(known, changed));
     }
 
-    static List<TopologyEvent> setWeight(Topology topology, TopologyCommand.SetNodeWeight set) {
+    static List<TopologyEvent> setWeight(Topology topology, Order.SetNodeWeight set) {
         NodeInfo node = Checks.node(topology, set.node());
         Checks.refuseIf(
                 set.weight() < 0 || set.weight() > NodeInfo.MAX_WEIGHT,
@@ -68,17 +71,17 @@ final class NodeRules {
         return ordered(topology, node, node.orders().withWeight(set.weight()));
     }
 
-    static List<TopologyEvent> setZone(Topology topology, TopologyCommand.SetNodeZone set) {
+    static List<TopologyEvent> setZone(Topology topology, Order.SetNodeZone set) {
         NodeInfo node = Checks.node(topology, set.node());
         checkZone(set.zone());
         return ordered(topology, node, node.orders().withZone(set.zone()));
     }
 
-    static List<TopologyEvent> drain(Topology topology, TopologyCommand.DrainNode drain) {
+    static List<TopologyEvent> drain(Topology topology, Order.DrainNode drain, Ordered now) {
         NodeInfo node = Checks.node(topology, drain.node());
-        drain.replacement().ifPresent(replacement -> checkReplacement(topology, drain, replacement));
+        drain.replacement().ifPresent(replacement -> checkReplacement(topology, drain, replacement, now.up()));
         boolean somebody = topology.nodes().stream()
-                .anyMatch(other -> !other.equals(node) && drain.up().contains(other.id()) && takesReplicas(other));
+                .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && takesReplicas(other));
         Checks.refuseIf(
                 !somebody,
                 Reason.NOT_ENOUGH_NODES,
@@ -86,19 +89,19 @@ final class NodeRules {
                         + " one (it must be up and have a weight above 0)");
         var drained = new TopologyEvent.NodeOrdered(node.id(), node.orders().drained(Optional.empty()));
         Topology after = TopologyState.evolve(topology, List.of(drained));
-        UnmovableReplicas.added(topology, after, drain.up()).ifPresent(room -> {
+        UnmovableReplicas.added(topology, after, now.up()).ifPresent(room -> {
             throw new Checks.Refused(Reason.NOT_ENOUGH_NODES, noRoomLeft(drain.node(), room));
         });
         return ordered(topology, node, node.orders().drained(drain.replacement()));
     }
 
-    private static void checkReplacement(Topology topology, TopologyCommand.DrainNode drain, NodeId replacement) {
+    private static void checkReplacement(Topology topology, Order.DrainNode drain, NodeId replacement, Set<NodeId> up) {
         NodeInfo node = Checks.node(topology, replacement);
         Checks.refuseIf(
                 replacement.equals(drain.node()),
                 Reason.NOT_ENOUGH_NODES,
                 "node " + replacement + " cannot take its own place; name another node, or none");
-        Checks.requireUp(replacement, drain.up());
+        Checks.requireUp(replacement, up);
         Checks.requireNotDraining(node);
         Checks.refuseIf(
                 node.weight() == 0,
@@ -124,12 +127,12 @@ final class NodeRules {
                         + table + " " + fewer);
     }
 
-    static List<TopologyEvent> undrain(Topology topology, TopologyCommand.UndrainNode undrain) {
+    static List<TopologyEvent> undrain(Topology topology, Order.UndrainNode undrain) {
         NodeInfo node = Checks.node(topology, undrain.node());
         return ordered(topology, node, node.orders().undrained());
     }
 
-    static List<TopologyEvent> remove(Topology topology, TopologyCommand.RemoveNode remove) {
+    static List<TopologyEvent> remove(Topology topology, Order.RemoveNode remove, Ordered now) {
         NodeId id = remove.node();
         NodeInfo node = Checks.node(topology, id);
         Checks.refuseIf(
@@ -146,7 +149,7 @@ final class NodeRules {
                 "node " + id + " holds " + held + " replica(s); drain it and wait until it is empty, or use --force if"
                         + " it is gone for good");
         Checks.refuseIf(
-                remove.up().contains(id),
+                now.up().contains(id),
                 Reason.NODE_IS_UP,
                 "node " + id + " is up and holds " + held + " replica(s); drain it and remove it when it is empty, or"
                         + " stop it first");

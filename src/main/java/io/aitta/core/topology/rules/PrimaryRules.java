@@ -4,14 +4,17 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Term;
 import io.aitta.core.topology.Move;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Preference;
 import io.aitta.core.topology.Refusal.Reason;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.core.topology.TopologyEvent;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -41,6 +44,14 @@ final class PrimaryRules {
         return news.isEmpty() ? List.of() : List.of(new TopologyEvent.PrimariesReported(List.copyOf(news.values())));
     }
 
+    static List<TopologyEvent> preferOne(Topology topology, Order.PreferPrimary order, Ordered now) {
+        PartitionInfo partition = Checks.partition(topology, order.table(), order.partition());
+        var events = prefer(
+                topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), order.node()))));
+        Checks.requireUp(order.node(), now.up());
+        return events;
+    }
+
     /** Sets preferred primaries. If one of them is impossible, none is set. */
     static List<TopologyEvent> prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
         // If a partition is named twice, the last preference counts.
@@ -66,12 +77,12 @@ final class PrimaryRules {
         return news.isEmpty() ? List.of() : List.of(new TopologyEvent.PrimariesPreferred(news));
     }
 
-    static List<TopologyEvent> recover(Topology topology, TopologyCommand.RecoverPartition recover) {
-        PartitionInfo partition = Checks.partition(topology, recover.partition());
+    static List<TopologyEvent> recover(Topology topology, Order.RecoverPartition recover, Ordered now) {
+        PartitionInfo partition = Checks.partition(topology, recover.table(), recover.partition());
         for (NodeId survivor : recover.survivors()) {
             Checks.node(topology, survivor);
             Checks.requireReplica(partition, survivor);
-            Checks.requireUp(survivor, recover.up());
+            Checks.requireUp(survivor, now.up());
         }
         List<NodeId> holders =
                 partition.replicas().stream().map(ReplicaInfo::node).toList();
@@ -79,7 +90,7 @@ final class PrimaryRules {
                 recover.survivors().isEmpty(),
                 Reason.NOT_A_REPLICA,
                 Checks.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
-                        + namesOfUp(holders, recover.up()));
+                        + namesOfUp(holders, now.up()));
         // A learner that may have become a voter in a move counts as one.
         var voters = new LinkedHashSet<>(partition.voters());
         Move move = topology.moves().byPartition().get(partition.id());
@@ -87,15 +98,20 @@ final class PrimaryRules {
             move.to().ifPresent(voters::add);
         }
         Checks.refuseIf(
-                MoveRules.isMajority(voters, recover.up()),
+                MoveRules.isMajority(voters, now.up()),
                 Reason.RECOVERY_NOT_NEEDED,
                 Checks.name(partition.id()) + " has a majority of voters that are up ("
-                        + namesOfUp(partition.voters(), recover.up()) + " of " + Checks.names(partition.voters())
+                        + namesOfUp(partition.voters(), now.up()) + " of " + Checks.names(partition.voters())
                         + ") and needs no recovery");
         // The survivors keep their order of preference.
         List<NodeId> survivors =
                 holders.stream().filter(recover.survivors()::contains).toList();
-        return List.of(new TopologyEvent.PartitionRecovered(partition.id(), survivors, recover.nowMillis()));
+        var events = new ArrayList<TopologyEvent>();
+        if (move != null) {
+            MoveRules.wantedAgain(topology, move).ifPresent(events::add);
+        }
+        events.add(new TopologyEvent.PartitionRecovered(partition.id(), survivors, now.nowMillis()));
+        return events;
     }
 
     private static String namesOfUp(List<NodeId> nodes, Set<NodeId> up) {
@@ -108,6 +124,8 @@ final class PrimaryRules {
                 .filter(id ->
                         topology.partition(id).filter(PartitionInfo::recovering).isPresent())
                 .sorted()
+                // An epoch must fit into one log entry. The others will be reported again.
+                .limit(TopologyState.MAX_PARTITIONS)
                 .toList();
         return news.isEmpty() ? List.of() : List.of(new TopologyEvent.RecoveriesDone(news));
     }

@@ -3,15 +3,18 @@ package io.aitta.core.topology.rules;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Refusal.Reason;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.TopologyEvent;
 import io.aitta.core.topology.planner.Placement;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -23,11 +26,11 @@ final class TableRules {
 
     private TableRules() {}
 
-    // ---- making, altering, dropping -----------------------------------------------------------------------------
+    // ---- creating, altering, dropping ---------------------------------------------------------------------------
 
-    static List<TopologyEvent> create(Topology topology, TopologyCommand.CreateTable create) {
+    static List<TopologyEvent> create(Topology topology, Order.CreateTable create, Ordered now) {
         String name = create.name();
-        int partitions = create.partitions().orElse(create.defaults().partitions());
+        int partitions = create.partitions().orElse(now.defaults().partitions());
         Checks.refuseIf(!TABLE_NAME.matcher(name).matches(), Reason.BAD_TABLE_NAME, badName(name));
         Checks.refuseIf(
                 topology.table(name).isPresent(),
@@ -41,10 +44,10 @@ final class TableRules {
         create.replicas().ifPresent(TableRules::checkReplicas);
 
         List<Placement.Candidate> usable = topology.nodes().stream()
-                .filter(usable(create.up()))
+                .filter(usable(now.up()))
                 .map(node -> candidate(topology, node))
                 .toList();
-        int wanted = create.replicas().orElse(create.defaults().replicas());
+        int wanted = create.replicas().orElse(now.defaults().replicas());
         // Without a requested number, the table gets as many replicas as possible now, and the others when there are
         // nodes for them.
         int placed = create.replicas().isPresent() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
@@ -59,11 +62,14 @@ final class TableRules {
                         + " replicas in all tables; ask for fewer or drop a table");
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
         var table = new TableInfo(name, topology.epoch().next(), partitions, wanted, false, create.options());
-        return List.of(new TopologyEvent.TableCreated(
-                table, Placement.place(usable, placed, partitions).orElseThrow()));
+        var created = new TopologyEvent.TableCreated(
+                table, Placement.place(usable, placed, partitions).orElseThrow());
+        return isAnyAway(topology, now.up())
+                ? List.of(created, new TopologyEvent.BalanceDue(List.of(name), true))
+                : List.of(created);
     }
 
-    static List<TopologyEvent> alter(Topology topology, TopologyCommand.AlterTable alter) {
+    static List<TopologyEvent> alter(Topology topology, Order.AlterTable alter) {
         TableOptions before =
                 Checks.ordinaryTable(topology, alter.name(), "altered").options();
         var options = new TableOptions(
@@ -73,14 +79,14 @@ final class TableRules {
         return options.equals(before) ? List.of() : List.of(new TopologyEvent.TableAltered(alter.name(), options));
     }
 
-    static List<TopologyEvent> drop(Topology topology, TopologyCommand.DropTable drop) {
+    static List<TopologyEvent> drop(Topology topology, Order.DropTable drop) {
         Checks.ordinaryTable(topology, drop.name(), "dropped");
         return List.of(new TopologyEvent.TableDropped(drop.name()));
     }
 
-    // ---- how many replicas --------------------------------------------------------------------------------------
+    // ---- numbers of replicas ------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> setReplicas(Topology topology, TopologyCommand.SetReplicas set) {
+    static List<TopologyEvent> setReplicas(Topology topology, Order.SetReplicas set, Ordered now) {
         boolean isMeta = set.table().equals(TopologyState.META_TABLE);
         TableInfo table =
                 isMeta ? Checks.table(topology, set.table()) : Checks.ordinaryTable(topology, set.table(), "changed");
@@ -93,7 +99,7 @@ final class TableRules {
         // Fewer replicas need no additional nodes.
         if (set.replicas() > table.replicas()) {
             List<NodeId> nodes = topology.nodes().stream()
-                    .filter(usable(set.up()))
+                    .filter(usable(now.up()))
                     .map(NodeInfo::id)
                     .toList();
             checkNodes(set.table(), set.replicas(), nodes);
@@ -104,7 +110,7 @@ final class TableRules {
         return changes ? List.of(new TopologyEvent.ReplicasSet(table.name(), set.replicas())) : List.of();
     }
 
-    static List<TopologyEvent> setLearners(Topology topology, TopologyCommand.SetLearners set) {
+    static List<TopologyEvent> setLearners(Topology topology, Order.SetLearners set) {
         TableInfo table = Checks.ordinaryTable(topology, set.table(), "given learners");
         NodeRules.checkZone(set.zone());
         Checks.refuseIf(
@@ -117,12 +123,12 @@ final class TableRules {
             checkNodesInZone(topology, set);
             checkMore(topology, table, set.count() - before);
         }
-        return set.count() == before
-                ? List.of()
-                : List.of(new TopologyEvent.LearnersSet(table.name(), set.zone(), set.count()));
+        boolean changes = set.count() != before
+                || topology.partitionsOf(table.name()).stream().anyMatch(PartitionInfo::keepsLearners);
+        return changes ? List.of(new TopologyEvent.LearnersSet(table.name(), set.zone(), set.count())) : List.of();
     }
 
-    private static void checkNodesInZone(Topology topology, TopologyCommand.SetLearners set) {
+    private static void checkNodesInZone(Topology topology, Order.SetLearners set) {
         var zones = new TreeSet<String>();
         topology.nodes().forEach(node -> zones.add(node.zone()));
         long there = topology.nodes().stream()
@@ -178,9 +184,15 @@ final class TableRules {
         return wanted + more > TopologyState.MAX_REPLICAS_OF_CLUSTER;
     }
 
-    // ---- the balance --------------------------------------------------------------------------------------------
+    // ---- balancing ----------------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> rebalance(Topology topology, TopologyCommand.Rebalance rebalance) {
+    /** Whether a node that should carry replicas is away. A table that is made now must be balanced when it is back. */
+    private static boolean isAnyAway(Topology topology, Set<NodeId> up) {
+        return topology.nodes().stream().anyMatch(node -> NodeRules.takesReplicas(node) && !up.contains(node.id()));
+    }
+
+    static List<TopologyEvent> rebalance(Topology topology, Order.Rebalance rebalance) {
+        Checks.requireEpoch(topology, rebalance.expectedEpoch());
         if (rebalance.table().isEmpty()) {
             return balanceDue(topology);
         }
@@ -198,6 +210,7 @@ final class TableRules {
     }
 
     static List<TopologyEvent> balanced(Topology topology, TopologyCommand.ReportBalanced report) {
+        Checks.requireEpoch(topology, OptionalLong.of(report.expected().value()));
         List<String> tables = report.tables().stream()
                 .distinct()
                 .filter(name ->
@@ -206,7 +219,7 @@ final class TableRules {
         return tables.isEmpty() ? List.of() : List.of(new TopologyEvent.BalanceDue(tables, false));
     }
 
-    static List<TopologyEvent> pauseBalancing(Topology topology, TopologyCommand.PauseBalancing pause) {
+    static List<TopologyEvent> pauseBalancing(Topology topology, Order.PauseBalancing pause) {
         return topology.moves().balancingPaused() == pause.paused()
                 ? List.of()
                 : List.of(new TopologyEvent.BalancingPaused(pause.paused()));

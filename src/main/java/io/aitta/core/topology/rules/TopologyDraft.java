@@ -21,6 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.BiConsumer;
 import java.util.function.UnaryOperator;
 
@@ -29,51 +30,49 @@ import java.util.function.UnaryOperator;
  * then be discarded. Not thread-safe.
  */
 final class TopologyDraft {
-    private static final Map<Class<?>, BiConsumer<TopologyDraft, TopologyEvent>> MEANINGS = new HashMap<>();
+    /** Maps each kind of event to the change that it makes in a draft. */
+    private static final Map<Class<?>, BiConsumer<TopologyDraft, TopologyEvent>> EFFECTS = new HashMap<>();
 
     static {
-        meaning(TopologyEvent.ClusterFounded.class, (draft, event) -> draft.clusterId = event.clusterId());
-        meaning(TopologyEvent.NodeRegistered.class, (draft, event) -> draft.put(event.node()));
-        meaning(TopologyEvent.NodeChanged.class, (draft, event) -> draft.put(event.node()));
-        meaning(
+        effect(TopologyEvent.ClusterFounded.class, (draft, event) -> draft.clusterId = event.clusterId());
+        effect(TopologyEvent.NodeRegistered.class, (draft, event) -> draft.put(event.node()));
+        effect(TopologyEvent.NodeChanged.class, (draft, event) -> draft.put(event.node()));
+        effect(
                 TopologyEvent.NodeOrdered.class,
                 (draft, event) -> draft.put(draft.node(event.node()).withOrders(event.orders())));
-        meaning(TopologyEvent.NodeRemoved.class, (draft, event) -> draft.removeNode(event.node()));
-        meaning(TopologyEvent.TableCreated.class, TopologyDraft::createTable);
-        meaning(
+        effect(TopologyEvent.NodeRemoved.class, (draft, event) -> draft.removeNode(event.node()));
+        effect(TopologyEvent.TableCreated.class, TopologyDraft::createTable);
+        effect(
                 TopologyEvent.TableAltered.class,
                 (draft, event) -> draft.changeTable(event.name(), table -> table.withOptions(event.options())));
-        meaning(TopologyEvent.TableDropped.class, (draft, event) -> draft.dropTable(event.name()));
-        meaning(TopologyEvent.ReplicasSet.class, TopologyDraft::setReplicas);
-        meaning(
-                TopologyEvent.LearnersSet.class,
-                (draft, event) ->
-                        draft.changeTable(event.table(), table -> table.withLearners(event.zone(), event.count())));
-        meaning(TopologyEvent.BalanceDue.class, TopologyDraft::balanceDue);
-        meaning(TopologyEvent.BalancingPaused.class, (draft, event) -> draft.balancingPaused = event.paused());
-        meaning(TopologyEvent.PrimariesReported.class, (draft, event) -> event.reports()
+        effect(TopologyEvent.TableDropped.class, (draft, event) -> draft.dropTable(event.name()));
+        effect(TopologyEvent.ReplicasSet.class, TopologyDraft::setReplicas);
+        effect(TopologyEvent.LearnersSet.class, TopologyDraft::setLearners);
+        effect(TopologyEvent.BalanceDue.class, TopologyDraft::balanceDue);
+        effect(TopologyEvent.BalancingPaused.class, (draft, event) -> draft.balancingPaused = event.paused());
+        effect(TopologyEvent.PrimariesReported.class, (draft, event) -> event.reports()
                 .forEach(report ->
                         draft.change(report.partition(), partition -> partition.withPrimary(report.primary()))));
-        meaning(TopologyEvent.PrimariesPreferred.class, (draft, event) -> event.preferences()
+        effect(TopologyEvent.PrimariesPreferred.class, (draft, event) -> event.preferences()
                 .forEach(one -> draft.change(
                         one.partition(), partition -> partition.withOrder(held(partition, one.primary()), 0))));
-        meaning(TopologyEvent.Promoted.class, (draft, event) -> event.promoted()
+        effect(TopologyEvent.Promoted.class, (draft, event) -> event.promoted()
                 .forEach(one -> draft.change(
                         one.partition(),
                         partition -> partition.withRole(ReplicaInfo.voter(held(partition, one.primary()))))));
-        meaning(TopologyEvent.MovesBegun.class, (draft, event) -> event.moves().forEach(draft::begin));
-        meaning(
+        effect(TopologyEvent.MovesBegun.class, (draft, event) -> event.moves().forEach(draft::begin));
+        effect(
                 TopologyEvent.ReplicasWanted.class,
                 (draft, event) ->
                         draft.change(event.partition(), partition -> partition.withReplicasWanted(event.replicas())));
-        meaning(
+        effect(
                 TopologyEvent.MoveCancelled.class,
                 (draft, event) ->
                         draft.underWay.put(event.id(), draft.move(event.id()).cancelled()));
-        meaning(TopologyEvent.MovesEnded.class, (draft, event) -> event.ends()
+        effect(TopologyEvent.MovesEnded.class, (draft, event) -> event.ends()
                 .forEach(one -> draft.end(one, event.endedMillis())));
-        meaning(TopologyEvent.PartitionRecovered.class, TopologyDraft::recover);
-        meaning(TopologyEvent.RecoveriesDone.class, (draft, event) -> event.partitions()
+        effect(TopologyEvent.PartitionRecovered.class, TopologyDraft::recover);
+        effect(TopologyEvent.RecoveriesDone.class, (draft, event) -> event.partitions()
                 .forEach(one -> draft.change(one, partition -> partition.withRecovering(false))));
     }
 
@@ -105,19 +104,20 @@ final class TopologyDraft {
         balancingPaused = from.moves().balancingPaused();
     }
 
-    private static <E extends TopologyEvent> void meaning(Class<E> kind, BiConsumer<TopologyDraft, E> meaning) {
-        MEANINGS.put(kind, (draft, event) -> meaning.accept(draft, kind.cast(event)));
+    private static <E extends TopologyEvent> void effect(Class<E> kind, BiConsumer<TopologyDraft, E> effect) {
+        EFFECTS.put(kind, (draft, event) -> effect.accept(draft, kind.cast(event)));
     }
 
     void apply(TopologyEvent event) {
-        var meaning = MEANINGS.get(event.getClass());
-        if (meaning == null) {
+        var effect = EFFECTS.get(event.getClass());
+        if (effect == null) {
             throw new IllegalArgumentException("unknown event " + event);
         }
-        meaning.accept(this, event);
+        effect.accept(this, event);
     }
 
-    Topology finished() {
+    /** @param epoch the epoch of the new topology */
+    Topology finished(Epoch epoch) {
         var withPartitions = new HashMap<TableInfo, List<PartitionInfo>>();
         tables.values()
                 .forEach(table ->
@@ -181,7 +181,14 @@ final class TopologyDraft {
 
     private void setReplicas(TopologyEvent.ReplicasSet set) {
         changeTable(set.table(), table -> table.withReplicas(set.replicas()));
-        own(set.table()).replaceAll(partition -> partition.withReplicasWanted(0));
+        changeable(set.table()).replaceAll(partition -> partition.withReplicasWanted(0));
+        underWay.replaceAll((id, move) ->
+                move.partition().table().equals(set.table()) ? move.withReplicasBefore(OptionalInt.empty()) : move);
+    }
+
+    private void setLearners(TopologyEvent.LearnersSet set) {
+        changeTable(set.table(), table -> table.withLearners(set.zone(), set.count()));
+        changeable(set.table()).replaceAll(partition -> partition.withKeepsLearners(false));
     }
 
     private void balanceDue(TopologyEvent.BalanceDue due) {
@@ -191,7 +198,7 @@ final class TopologyDraft {
     // ---- partitions ---------------------------------------------------------------------------------------------
 
     private void change(PartitionId id, UnaryOperator<PartitionInfo> change) {
-        List<PartitionInfo> ofTable = own(id.table());
+        List<PartitionInfo> ofTable = changeable(id.table());
         if (id.partition() >= ofTable.size()
                 || !ofTable.get(id.partition()).id().equals(id)) {
             throw new IllegalArgumentException("there is no partition " + id);
@@ -199,7 +206,7 @@ final class TopologyDraft {
         ofTable.set(id.partition(), change.apply(ofTable.get(id.partition())));
     }
 
-    private List<PartitionInfo> own(String table) {
+    private List<PartitionInfo> changeable(String table) {
         if (!tables.containsKey(table)) {
             throw new IllegalArgumentException("there is no table '" + table + "'");
         }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.core.NodeId;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.NodeInfo;
-import io.aitta.core.topology.cluster.Bootstrap.Said;
+import io.aitta.core.topology.cluster.Bootstrap.Introduction;
 import io.aitta.core.topology.cluster.Bootstrap.Verdict;
 import io.aitta.core.topology.cluster.KnownCluster.MetaMember;
 import java.util.Arrays;
@@ -92,7 +92,8 @@ class BootstrapTest {
                 .isEqualTo(new Verdict.Join(ONE));
     }
 
-    private static Verdict decide(Set<NodeId> present, int expectNodes, boolean waitedLongEnough, Said... said) {
+    private static Verdict decide(
+            Set<NodeId> present, int expectNodes, boolean waitedLongEnough, Introduction... said) {
         return Bootstrap.decide(List.of(said), present, List.of(), expectNodes, 3, waitedLongEnough);
     }
 
@@ -100,8 +101,8 @@ class BootstrapTest {
         return new HashSet<>(Arrays.stream(names).map(NodeId::new).toList());
     }
 
-    private static Said said(String name) {
-        return new Said(node(name), Optional.empty());
+    private static Introduction said(String name) {
+        return new Introduction(node(name), Optional.empty());
     }
 
     @Test
@@ -143,12 +144,12 @@ class BootstrapTest {
         assertThat(inAnotherOrder).isEqualTo(new Verdict.Join(again));
     }
 
-    private static Said said(String name, KnownCluster known) {
-        return new Said(node(name), Optional.of(known));
+    private static Introduction said(String name, KnownCluster known) {
+        return new Introduction(node(name), Optional.of(known));
     }
 
-    private static Said inZone(String name, String zone) {
-        return new Said(NodeInfo.told(new NodeId(name), "i-" + name, name, 1, 2, 3, zone, 1), Optional.empty());
+    private static Introduction inZone(String name, String zone) {
+        return new Introduction(NodeInfo.told(new NodeId(name), "i-" + name, name, 1, 2, 3, zone, 1), Optional.empty());
     }
 
     private static KnownCluster cluster(String id, String member) {

@@ -3,8 +3,8 @@ package io.aitta.core.topology.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.core.NodeId;
+import io.aitta.core.topology.cluster.Forming.Announcement;
 import io.aitta.core.topology.cluster.Forming.Step;
-import io.aitta.core.topology.cluster.Forming.Word;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -142,22 +142,25 @@ class FormingTest {
         var all = Set.of(new NodeId("a"), new NodeId("b"), new NodeId("c"));
         var self = Set.of(new NodeId("a"));
         var forming = node("a", "x", "a b c");
-        assertThat(forming.areMostWithThoseWhoCome("x", self, Set.of(), all, 1)).isFalse();
-        assertThat(forming.areMostWithThoseWhoCome("x", self, Set.of(new NodeId("b")), all, 1))
-                .isTrue();
-        forming.hear(node("d", "x", "a b c").wordTo("a", 1), 1);
-        forming.hear(node("b", "y", "b c").wordTo("a", 1), 1);
-        assertThat(forming.areMostWithThoseWhoCome("x", self, Set.of(), all, 1)).isFalse();
-        forming.hear(node("b", "x", "a b c").wordTo("a", 1), 1);
-        assertThat(forming.areMostWithThoseWhoCome("x", self, Set.of(), all, 1)).isTrue();
-        assertThat(forming.areMostWithThoseWhoCome("x", Set.of(new NodeId("a"), new NodeId("c")), Set.of(), all, 1))
+        assertThat(forming.areMajorityOnlyWithJoining("x", self, Set.of(), all, 1))
                 .isFalse();
-        assertThat(forming.areMostWithThoseWhoCome("x", self, Set.of(), all, 1 + 5 * SECOND))
+        assertThat(forming.areMajorityOnlyWithJoining("x", self, Set.of(new NodeId("b")), all, 1))
+                .isTrue();
+        forming.receive(node("d", "x", "a b c").announcementFor("a", 1), 1);
+        forming.receive(node("b", "y", "b c").announcementFor("a", 1), 1);
+        assertThat(forming.areMajorityOnlyWithJoining("x", self, Set.of(), all, 1))
+                .isFalse();
+        forming.receive(node("b", "x", "a b c").announcementFor("a", 1), 1);
+        assertThat(forming.areMajorityOnlyWithJoining("x", self, Set.of(), all, 1))
+                .isTrue();
+        assertThat(forming.areMajorityOnlyWithJoining("x", Set.of(new NodeId("a"), new NodeId("c")), Set.of(), all, 1))
+                .isFalse();
+        assertThat(forming.areMajorityOnlyWithJoining("x", self, Set.of(), all, 1 + 5 * SECOND))
                 .isFalse();
     }
 
-    private static Word member(String cluster, int members, String first) {
-        return new Word(new NodeId("z"), "z", cluster, "z", members, first, 1, 0);
+    private static Announcement member(String cluster, int members, String first) {
+        return new Announcement(new NodeId("z"), "z", cluster, "z", members, first, 1, 0);
     }
 
     private static List<String> names(int count) {
@@ -183,7 +186,7 @@ class FormingTest {
 
     /** Nodes that ask each other twice a second. Messages are delayed, but those from one node to another stay in order. */
     private static final class World {
-        private record Message(String to, Word word, boolean question, long at) {}
+        private record Message(String to, Announcement announcement, boolean question, long at) {}
 
         private final Random random;
         private final Map<String, Forming> nodes = new LinkedHashMap<>();
@@ -199,7 +202,7 @@ class FormingTest {
         }
 
         void start(Forming node) {
-            String name = node.wordTo("", now).address();
+            String name = node.announcementFor("", now).address();
             nodes.put(name, node);
             votes.put(name, "");
         }
@@ -223,9 +226,9 @@ class FormingTest {
             for (var message : due) {
                 var node = nodes.get(message.to());
                 if (node != null) {
-                    node.hear(message.word(), now);
+                    node.receive(message.announcement(), now);
                     if (message.question()) {
-                        say(message.to(), message.word().address(), false);
+                        say(message.to(), message.announcement().address(), false);
                     }
                 }
             }
@@ -251,17 +254,17 @@ class FormingTest {
         private void say(String from, String to, boolean question) {
             var node = nodes.get(from);
             String first = joined.get(from);
-            var word = first == null
-                    ? node.wordTo(to, now)
-                    : node.wordTo(
+            var announcement = first == null
+                    ? node.announcementFor(to, now)
+                    : node.announcementFor(
                             to,
                             now,
-                            node.wordTo(to, now).cluster(),
+                            node.announcementFor(to, now).cluster(),
                             members(first).size(),
                             first);
             long at = Math.max(arrivals.getOrDefault(from + to, 0L), now + (1 + random.nextInt(400)) * SECOND / 1_000);
             arrivals.put(from + to, at);
-            wire.add(new Message(to, word, question, at));
+            wire.add(new Message(to, announcement, question, at));
         }
 
         private Set<String> members(String first) {

@@ -17,6 +17,7 @@ import io.aitta.core.topology.Move.Cause;
 import io.aitta.core.topology.Moves;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.NodeOrders;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Preference;
@@ -28,9 +29,10 @@ import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.TopologyCommand.BeginMoves;
-import io.aitta.core.topology.TopologyCommand.CancelMove;
 import io.aitta.core.topology.TopologyCommand.EndMoves;
+import io.aitta.core.topology.TopologyCommand.GiveUpMove;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.conductor.Conductor.Actions;
 import io.aitta.core.topology.planner.Planner;
 import java.util.ArrayList;
@@ -39,6 +41,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
@@ -131,6 +134,14 @@ class ConductorTest {
     }
 
     @Test
+    void aNodeThatWasGivenUpAndIsBackCountsForTheMajority() {
+        partitions.set(0, partition(0, "n1", "n2"));
+        order("n2", NodeOrders.NONE.givenUp());
+        plan(replace(0, "n2", "n4", Cause.REPAIR));
+        assertThat(begun(decide())).hasSize(1);
+    }
+
+    @Test
     void aSpareCopyStaysWhileAnotherIsAway() {
         plan(PlannedMove.remove(id(0), new NodeId("n1"), Cause.EXCESS));
         kill("n2");
@@ -160,6 +171,21 @@ class ConductorTest {
         kill("n5");
         decide();
         assertThat(plannings).as("a node is away").isEqualTo(3);
+    }
+
+    @Test
+    void aMoveThatWaitsForANodeDoesNotDelayTheNextStepsOfOthers() {
+        kill("n3");
+        plan(replace(0, "n1", "n4", Cause.DRAIN), PlannedMove.remove(id(1), node("n1"), Cause.EXCESS));
+        begin(begun(decide()));
+        plan(PlannedMove.remove(id(1), node("n1"), Cause.EXCESS));
+        assertThat(begun(decide())).as("n3 is away, so n1 keeps its copy").isEmpty();
+        int before = plannings;
+        end(0);
+        decide();
+        assertThat(plannings).isEqualTo(before + 1);
+        decide();
+        assertThat(plannings).isEqualTo(before + 1);
     }
 
     // ---- advancing moves ----------------------------------------------------------------------------------------
@@ -243,7 +269,7 @@ class ConductorTest {
         now += 60 * S;
         assertThat(decide().writes()).isEmpty();
         now += 1;
-        assertThat(decide().writes()).containsExactly(new CancelMove(1, true));
+        assertThat(decide().writes()).containsExactly(new GiveUpMove(1));
         cancel(1);
         assertThat(decide().orders()).containsExactly(new StepOrder.Remove(id(0), node("n1"), TERM, node("n4")));
         report(group(id(0), "n1", "n2", "n3"));
@@ -271,7 +297,7 @@ class ConductorTest {
         kill("n1");
         decide();
         now += 10_000 * S;
-        assertThat(decide().writes()).noneMatch(CancelMove.class::isInstance);
+        assertThat(decide().writes()).noneMatch(GiveUpMove.class::isInstance);
     }
 
     @Test
@@ -351,6 +377,14 @@ class ConductorTest {
         assertThat(decide().writes()).isEmpty();
     }
 
+    @Test
+    void aReplicaThatIsNotAVoterYetDoesNotDelayThePreferencesOfOthers() {
+        begin(List.of(replace(0, "n1", "n4", Cause.BALANCE)));
+        var possible = new Preference(id(1), node("n2"));
+        plan = new Planner.Plan(List.of(), List.of(new Preference(id(0), node("n4")), possible), Set.of());
+        assertThat(decide().writes()).containsExactly(new TopologyCommand.PreferPrimaries(List.of(possible)));
+    }
+
     // ---- balance, nodes, leftovers ------------------------------------------------------------------------------
 
     @Test
@@ -361,7 +395,8 @@ class ConductorTest {
         plan();
         assertThat(decide().writes()).isEmpty();
         end(0);
-        assertThat(decide().writes()).containsExactly(new TopologyCommand.ReportBalanced(List.of("t")));
+        assertThat(decide().writes())
+                .containsExactly(new TopologyCommand.ReportBalanced(new Epoch(epoch), List.of("t")));
     }
 
     @Test
@@ -380,27 +415,29 @@ class ConductorTest {
         plan(replace(0, "n1", "n6", Cause.BALANCE));
         balanceDue = true;
         epoch++;
-        assertThat(decide().writes()).contains(new TopologyCommand.ReportBalanced(List.of("t")));
+        assertThat(decide().writes()).contains(new TopologyCommand.ReportBalanced(new Epoch(epoch), List.of("t")));
     }
 
     @Test
     void aNodeThatComesBackAfterItsReplicasWereRebuiltElsewhereIsFilledAgain() {
-        kill("n5");
+        // It still has some of its replicas.
+        kill("n3");
         decide();
         now += 600 * S;
         decide();
-        revive("n5");
-        assertThat(decide().writes()).containsExactly(new TopologyCommand.Rebalance(Optional.empty()));
+        revive("n3");
+        assertThat(decide().writes())
+                .containsExactly(new Ordered(new Order.Rebalance(Optional.empty(), OptionalLong.empty()), up));
     }
 
     @Test
     void aNodeThatWasGivenUpIsRemovedWhenItHoldsNothing() {
         kill("n5");
         order("n5", NodeOrders.NONE.givenUp());
-        assertThat(decide().writes()).containsExactly(new TopologyCommand.RemoveNode(node("n5"), true, up));
+        assertThat(decide().writes()).containsExactly(new Ordered(new Order.RemoveNode(node("n5"), true), up));
         kill("n3");
         order("n3", NodeOrders.NONE.givenUp());
-        assertThat(decide().writes()).doesNotContain(new TopologyCommand.RemoveNode(node("n3"), true, up));
+        assertThat(decide().writes()).doesNotContain(new Ordered(new Order.RemoveNode(node("n3"), true), up));
     }
 
     @Test
@@ -472,7 +509,7 @@ class ConductorTest {
         var table = new TableInfo(
                 "t", new Epoch(1), partitions.size(), 3, false, TableOptions.DEFAULT, new TreeMap<>(), balanceDue);
         var topology = new Topology(new Epoch(epoch), "c", nodes.values(), Map.of(table, partitions), moves, List.of());
-        return conductor.decide(topology, new Conductor.Nodes(up, Set.of()), reports, now, 42);
+        return conductor.decide(topology, up, reports, now, 42);
     }
 
     private void plan(PlannedMove... planned) {

@@ -236,6 +236,15 @@ final class PlanWorld {
         assertThat(2 * up(after.voters()))
                 .as("majority after %s", move)
                 .isGreaterThan(after.voters().size());
+        if (move.to().isEmpty()
+                && move.from()
+                        .filter(this::isUp)
+                        .filter(before.voters()::contains)
+                        .isPresent()) {
+            assertThat(after.voters())
+                    .as("the conductor would not begin %s", move)
+                    .noneMatch(this::isLost);
+        }
         boolean meta = before.id().equals(PartitionId.META);
         if (before.voters().size() <= wanted(before) && !meta) {
             assertThat(up(after.voters())).as("live voters after %s", move).isGreaterThanOrEqualTo(up(before.voters()));

@@ -85,6 +85,13 @@ class PlannerTest {
     }
 
     @Test
+    void aNodeThatWasGivenUpAndIsBackStillHasAVoteUntilItIsReplaced() {
+        PlanWorld world =
+                new PlanWorld().nodes("n1", "n2", "n3").table("t", 2, "n1 n2").order("n2", NodeOrders::givenUp);
+        assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("n2"), id("n3"), Cause.REPAIR));
+    }
+
+    @Test
     void aLostReplicaBeyondTheWantedNumberIsJustRemoved() {
         var world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4", "n5")
@@ -449,6 +456,23 @@ class PlannerTest {
         assertThat(world.planned()).isEmpty();
         world.order("n3", NodeOrders::givenUp).settle();
         assertThat(meta(world)).containsExactly(id("n1"), id("n4"));
+    }
+
+    @Test
+    void whereMetaHasTooManyMembersALostOneGoesFirst() {
+        PlanWorld world = new PlanWorld()
+                .nodes("n1", "n2", "n3", "n4")
+                .table("_meta", 5, "n4 n1 n2 n3")
+                .lost("n4");
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(PartitionId.META, id("n4"), Cause.EXCESS));
+        world = new PlanWorld()
+                .nodes("n1", "n2", "n3", "n4", "n5")
+                .table("_meta", 5, "n1 n2 n3 n4 n5")
+                .lost("n5")
+                .drain("n4");
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(PartitionId.META, id("n5"), Cause.REPAIR));
+        world.settle();
+        assertThat(meta(world)).containsExactly(id("n1"), id("n2"), id("n3"));
     }
 
     @Test

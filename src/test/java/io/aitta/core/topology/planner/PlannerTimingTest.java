@@ -30,6 +30,8 @@ class PlannerTimingTest {
                         "one node lost and balance due", large(5).lost("n07").balance("t")))
                 .isLessThan(1_000);
         assertThat(joined.planned()).as("nearly all at once").hasSizeBetween(1_100, 1_154);
+        assertThat(cpuMillis("five nodes joined the learners' zone", joinedLearners()))
+                .isLessThan(1_000);
     }
 
     private static PlanWorld large(int zones) {
@@ -42,6 +44,21 @@ class PlannerTimingTest {
 
     private static PlanWorld joined(int zones) {
         return large(zones).node("n50", "z0", 1).node("n51", "z" + 1 % zones, 1).balance("t");
+    }
+
+    /** Most replicas are on nodes of other zones, and only learners must still move. */
+    private static PlanWorld joinedLearners() {
+        var world = new PlanWorld();
+        for (int node = 0; node < 50; node++) {
+            world.node("n" + node, node < 30 ? "z0" : "z" + (1 + node % 2), 1);
+        }
+        world.placed("t", 3, 10_000).change("t", table -> table.withLearners("z0", 1));
+        world.planned().forEach(world::carryOut);
+        for (int node = 50; node < 55; node++) {
+            world.node("n" + node, "z0", 1);
+        }
+        world.balance("t").planned().forEach(world::carryOut);
+        return world;
     }
 
     private static long cpuMillis(String what, PlanWorld world) {

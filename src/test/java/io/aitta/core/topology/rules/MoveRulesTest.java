@@ -1,6 +1,7 @@
 package io.aitta.core.topology.rules;
 
 import static io.aitta.core.topology.rules.TopologyDriver.id;
+import static io.aitta.core.topology.rules.TopologyDriver.ordered;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
@@ -14,6 +15,14 @@ import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Move;
 import io.aitta.core.topology.Moves;
 import io.aitta.core.topology.NodeOrders;
+import io.aitta.core.topology.Order;
+import io.aitta.core.topology.Order.CancelMove;
+import io.aitta.core.topology.Order.DrainNode;
+import io.aitta.core.topology.Order.DropTable;
+import io.aitta.core.topology.Order.MoveReplica;
+import io.aitta.core.topology.Order.RecoverPartition;
+import io.aitta.core.topology.Order.SetLearners;
+import io.aitta.core.topology.Order.SetReplicas;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Preference;
@@ -25,28 +34,27 @@ import io.aitta.core.topology.ReplicaInfo.Role;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.TopologyCommand.BeginMoves;
-import io.aitta.core.topology.TopologyCommand.CancelMove;
-import io.aitta.core.topology.TopologyCommand.DrainNode;
-import io.aitta.core.topology.TopologyCommand.DropTable;
 import io.aitta.core.topology.TopologyCommand.EndMoves;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
-import io.aitta.core.topology.TopologyCommand.OrderMove;
 import io.aitta.core.topology.TopologyCommand.PreferPrimaries;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
-import io.aitta.core.topology.TopologyCommand.RecoverPartition;
 import io.aitta.core.topology.TopologyCommand.RegisterNode;
 import io.aitta.core.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.core.topology.TopologyCommand.ReportPromoted;
 import io.aitta.core.topology.TopologyCommand.ReportRecovered;
-import io.aitta.core.topology.TopologyCommand.SetReplicas;
 import io.aitta.core.topology.TopologyEvent;
+import io.aitta.core.topology.planner.Planner;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class MoveRulesTest {
+    private static final Optional<NodeId> NOBODY = Optional.empty();
+    private static final OptionalLong ANY_EPOCH = OptionalLong.empty();
+
     private final TopologyDriver cluster = new TopologyDriver("n1", "n2", "n3");
 
     @BeforeEach
@@ -66,7 +74,7 @@ class MoveRulesTest {
         assertThat(cluster.partition("default", 0).learners()).containsExactly(id("n4"));
         Move move = cluster.topology().moves().underWay(1).orElseThrow();
         assertThat(move.cause()).isEqualTo(Move.Cause.ORDERED);
-        assertThat(move.begunMillis()).isEqualTo(77);
+        assertThat(move.begunMillis()).isEqualTo(TopologyDriver.NOW_MILLIS);
 
         cluster.accept(new ReportPromoted(List.of(new Preference(cluster.id("default", 0), id("n4")))));
         assertThat(cluster.partition("default", 0).learners()).isEmpty();
@@ -164,7 +172,7 @@ class MoveRulesTest {
         assertThat(wanted(0)).isZero();
 
         cluster.accept(remove(1, "n1"));
-        cluster.accept(new SetReplicas("default", 3, cluster.up()));
+        cluster.accept(new SetReplicas("default", 3));
         assertThat(wanted(1)).as("forgotten").isZero();
     }
 
@@ -185,18 +193,79 @@ class MoveRulesTest {
     }
 
     @Test
+    void whatWasWantedBeforeIsWantedAgain() {
+        cluster.accept(remove(0, "n1"));
+        cluster.accept(end(1, Outcome.DONE));
+        cluster.accept(add(0, "n4"));
+        cluster.accept(new CancelMove(2));
+        assertThat(wanted(0)).isEqualTo(2);
+
+        cluster.accept(add(1, "n4"));
+        cluster.accept(new SetReplicas("default", 4));
+        cluster.accept(new CancelMove(3));
+        assertThat(wanted(1)).as("as the table wants since").isZero();
+
+        cluster.accept(remove(2, "n1"));
+        cluster.accept(ordered(new RecoverPartition("default", 2, List.of(id("n3"))), cluster.upBut("n1", "n2")));
+        assertThat(wanted(2)).as("the move has failed").isZero();
+    }
+
+    @Test
+    void anOrderThatDidNotChangeTheWantedNumberDoesNotChangeItWhenItIsTakenBackEither() {
+        var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), Move.Cause.REPAIR);
+        var more = PlannedMove.add(cluster.id("default", 1), id("n4"), Role.VOTER, Move.Cause.FILL);
+        cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost, more), 1));
+        cluster.accept(end(1, Outcome.DONE));
+        cluster.accept(end(2, Outcome.DONE));
+
+        cluster.accept(add(0, "n4"));
+        cluster.accept(new CancelMove(3));
+        assertThat(wanted(0)).as("two of three voters are there").isZero();
+        cluster.accept(remove(1, "n4"));
+        cluster.accept(new CancelMove(4));
+        assertThat(wanted(1)).as("four of three voters are there").isZero();
+    }
+
+    @Test
+    void aLearnerThatComesOrGoesDoesNotChangeTheWantedNumberOfVoters() {
+        var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), Move.Cause.REPAIR);
+        cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost), 1));
+        cluster.accept(end(1, Outcome.DONE));
+        cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
+        cluster.accept(end(2, Outcome.DONE));
+        cluster.accept(remove(0, "n4"));
+        assertThat(wanted(0)).isZero();
+    }
+
+    @Test
+    void learnersThatWereChosenByHandStayUntilTheTableGetsANewNumber() {
+        cluster.accept(new TopologyCommand.ReportBalanced(cluster.topology().epoch(), List.of("default")));
+        cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
+        cluster.accept(end(1, Outcome.DONE));
+        assertThat(planned()).isEmpty();
+        cluster.accept(new SetLearners("default", "z", 0));
+        assertThat(planned())
+                .containsExactly(PlannedMove.remove(cluster.id("default", 0), id("n4"), Move.Cause.EXCESS));
+
+        cluster.accept(new SetLearners("default", "z", 1));
+        cluster.accept(remove(0, "n4"));
+        cluster.accept(end(2, Outcome.DONE));
+        assertThat(planned()).hasSize(15).noneMatch(move -> move.partition().partition() == 0);
+        cluster.accept(new SetLearners("default", "z", 1));
+        assertThat(planned()).hasSize(16);
+    }
+
+    @Test
     void aReplicaAddedToOneThatIsNotCompleteIsJustOneOfThoseWanted() {
         var single = new TopologyDriver("n1");
         single.accept(new RegisterNode(TopologyStateTest.node("n2", 1)));
-        var move = PlannedMove.add(single.id("default", 0), id("n2"), Role.VOTER, Move.Cause.ORDERED);
-        single.accept(new OrderMove(Epoch.ZERO, move, single.up(), 1));
+        single.accept(add(0, "n2"));
         assertThat(single.partition("default", 0).replicasWanted()).isZero();
     }
 
     @Test
     void aReplicaThatGoesElsewhereKeepsItsRole() {
-        var learner = PlannedMove.add(cluster.id("default", 0), id("n4"), Role.LEARNER, Move.Cause.ORDERED);
-        cluster.accept(new OrderMove(Epoch.ZERO, learner, cluster.up(), 1));
+        cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(cluster.partition("default", 0).learners()).containsExactly(id("n4"));
         assertThat(wanted(0)).isZero();
@@ -208,10 +277,21 @@ class MoveRulesTest {
 
     @Test
     void metaIsMovedLikeAnyOther() {
-        var move = PlannedMove.replace(PartitionId.META, id("n1"), id("n4"), Move.Cause.ORDERED);
-        cluster.accept(new OrderMove(Epoch.ZERO, move, cluster.up(), 1));
+        cluster.accept(new MoveReplica("_meta", 0, Optional.of(id("n1")), Optional.of(id("n4")), false, ANY_EPOCH));
         cluster.accept(end(1, Outcome.DONE));
         assertThat(cluster.partition("_meta", 0).voters()).containsExactly(id("n4"), id("n2"), id("n3"));
+    }
+
+    @Test
+    void aMemberThatIsAddedToMetaByHandStaysUntilAnotherOneIsRemoved() {
+        cluster.accept(new TopologyCommand.ReportBalanced(cluster.topology().epoch(), List.of("default")));
+        cluster.accept(new MoveReplica("_meta", 0, NOBODY, Optional.of(id("n4")), false, ANY_EPOCH));
+        cluster.accept(end(1, Outcome.DONE));
+        assertThat(planned()).isEmpty();
+        cluster.accept(new MoveReplica("_meta", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH));
+        cluster.accept(end(2, Outcome.DONE));
+        assertThat(planned()).isEmpty();
+        assertThat(cluster.partition("_meta", 0).voters()).containsExactly(id("n2"), id("n3"), id("n4"));
     }
 
     @Test
@@ -224,34 +304,18 @@ class MoveRulesTest {
         assertThat(reason(migrate(0, "n1", "n1"))).isEqualTo(Reason.ALREADY_A_REPLICA);
         assertThat(reason(migrate(16, "n1", "n4"))).isEqualTo(Reason.PARTITION_NOT_FOUND);
         assertThat(cluster.refused(migrate(16, "n1", "n4")).message()).contains("0 to 15, not 16");
-        assertThat(reason(new OrderMove(
-                        Epoch.ZERO,
-                        PlannedMove.remove(new PartitionId("none", 1, 0), id("n1"), Move.Cause.ORDERED),
-                        cluster.up(),
-                        1)))
+        assertThat(reason(new MoveReplica("none", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH)))
                 .isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(reason(new OrderMove(
-                        Epoch.ZERO,
-                        PlannedMove.remove(new PartitionId("default", 99, 0), id("n1"), Move.Cause.ORDERED),
-                        cluster.up(),
-                        1)))
+        var former = new Preference(new PartitionId("default", 99, 0), id("n1"));
+        assertThat(reason(new PreferPrimaries(List.of(former))))
+                .as("a table of that name that was dropped")
                 .isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(reason(new OrderMove(
-                        Epoch.ZERO,
-                        new PlannedMove(
-                                cluster.id("default", 0),
-                                Optional.empty(),
-                                Optional.empty(),
-                                Role.VOTER,
-                                Move.Cause.ORDERED),
-                        cluster.up(),
-                        1)))
-                .isEqualTo(Reason.NOT_A_REPLICA);
-        assertThat(reason(new OrderMove(new Epoch(2), planned(0, "n1", "n4"), cluster.up(), 1)))
-                .isEqualTo(Reason.STALE_EPOCH);
+        assertThat(reason(new MoveReplica("default", 0, NOBODY, NOBODY, false, ANY_EPOCH)))
+                .isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(reason(inEpoch(2))).isEqualTo(Reason.STALE_EPOCH);
         assertThat(cluster.topology()).isSameAs(before);
 
-        cluster.accept(new OrderMove(before.epoch(), planned(0, "n1", "n4"), cluster.up(), 1));
+        cluster.accept(inEpoch(before.epoch().value()));
         Refusal second = cluster.refused(migrate(0, "n2", "n5"));
         assertThat(second.reason()).isEqualTo(Reason.MOVE_UNDER_WAY);
         assertThat(second.message()).contains("number 1");
@@ -259,22 +323,23 @@ class MoveRulesTest {
 
     @Test
     void aTargetMustBeUpAndNotBeDrained() {
-        assertThat(reason(new OrderMove(Epoch.ZERO, planned(0, "n1", "n4"), cluster.upBut("n4"), 1)))
+        assertThat(cluster.refused(ordered(migrate(0, "n1", "n4"), cluster.upBut("n4")))
+                        .reason())
                 .isEqualTo(Reason.NODE_NOT_UP);
-        cluster.accept(new DrainNode(id("n4"), Optional.empty(), cluster.up()));
+        cluster.accept(new DrainNode(id("n4"), Optional.empty()));
         assertThat(cluster.refused(migrate(0, "n1", "n4")).message()).contains("drained");
     }
 
     @Test
     void nothingIsDoneThatWouldMakeThePartitionDependOnNodesThatAreDown() {
         Set<NodeId> withoutOne = cluster.upBut("n3");
-        var dependent = new OrderMove(Epoch.ZERO, removal(0, "n2"), withoutOne, 1);
-        assertThat(reason(dependent)).isEqualTo(Reason.QUORUM_AT_RISK);
+        var dependent = ordered(remove(0, "n2"), withoutOne);
+        assertThat(cluster.refused(dependent).reason()).isEqualTo(Reason.QUORUM_AT_RISK);
         assertThat(cluster.refused(dependent).message()).contains("1 of 2 voters would be up");
-        cluster.accept(new OrderMove(Epoch.ZERO, removal(0, "n3"), withoutOne, 1));
-        cluster.accept(new OrderMove(Epoch.ZERO, planned(1, "n2", "n4"), withoutOne, 1));
+        cluster.accept(ordered(remove(0, "n3"), withoutOne));
+        cluster.accept(ordered(migrate(1, "n2", "n4"), withoutOne));
 
-        Refusal lost = cluster.refused(new OrderMove(Epoch.ZERO, planned(2, "n2", "n4"), cluster.upBut("n2", "n3"), 1));
+        Refusal lost = cluster.refused(ordered(migrate(2, "n2", "n4"), cluster.upBut("n2", "n3")));
         assertThat(lost.reason()).isEqualTo(Reason.QUORUM_AT_RISK);
         assertThat(lost.message()).contains("no majority now: 1 of 3");
     }
@@ -304,7 +369,7 @@ class MoveRulesTest {
     @Test
     void aPlanIsBegunAsFarAsItFits() {
         cluster.accept(migrate(3, "n1", "n4"));
-        cluster.accept(new DrainNode(id("n5"), Optional.empty(), cluster.up()));
+        cluster.accept(new DrainNode(id("n5"), Optional.empty()));
         var plan = List.of(
                 planned(0, "n1", "n4"),
                 planned(0, "n2", "n4"),
@@ -320,7 +385,7 @@ class MoveRulesTest {
         assertThat(cluster.topology().moves().underWay())
                 .extracting(Move::id, move -> move.partition().partition())
                 .containsExactly(tuple(1L, 3), tuple(2L, 0), tuple(3L, 2));
-        cluster.unchangedBy(new BeginMoves(Epoch.ZERO, plan, 6));
+        cluster.unchangedBy(new BeginMoves(cluster.topology().epoch(), plan, 6));
     }
 
     @Test
@@ -390,38 +455,47 @@ class MoveRulesTest {
         return cluster.partition("default", partition).replicasWanted();
     }
 
+    private Reason reason(Order order) {
+        return cluster.refused(order).reason();
+    }
+
     private Reason reason(TopologyCommand command) {
         return cluster.refused(command).reason();
+    }
+
+    private List<PlannedMove> planned() {
+        return Planner.plan(cluster.topology(), new Planner.Conditions(cluster.up(), Set.of()))
+                .moves();
     }
 
     private PlannedMove planned(int partition, String from, String to) {
         return PlannedMove.replace(cluster.id("default", partition), id(from), id(to), Move.Cause.ORDERED);
     }
 
-    private PlannedMove removal(int partition, String from) {
-        return PlannedMove.remove(cluster.id("default", partition), id(from), Move.Cause.ORDERED);
+    private static MoveReplica migrate(int partition, String from, String to) {
+        return new MoveReplica("default", partition, Optional.of(id(from)), Optional.of(id(to)), false, ANY_EPOCH);
     }
 
-    private OrderMove migrate(int partition, String from, String to) {
-        return new OrderMove(Epoch.ZERO, planned(partition, from, to), cluster.up(), 77);
+    private static MoveReplica inEpoch(long expected) {
+        return new MoveReplica(
+                "default", 0, Optional.of(id("n1")), Optional.of(id("n4")), false, OptionalLong.of(expected));
     }
 
-    private OrderMove add(int partition, String to) {
-        var move = PlannedMove.add(cluster.id("default", partition), id(to), Role.VOTER, Move.Cause.ORDERED);
-        return new OrderMove(Epoch.ZERO, move, cluster.up(), 77);
+    private static MoveReplica add(int partition, String to) {
+        return new MoveReplica("default", partition, NOBODY, Optional.of(id(to)), false, ANY_EPOCH);
     }
 
-    private OrderMove remove(int partition, String from) {
-        return new OrderMove(Epoch.ZERO, removal(partition, from), cluster.up(), 77);
+    private static MoveReplica remove(int partition, String from) {
+        return new MoveReplica("default", partition, Optional.of(id(from)), NOBODY, false, ANY_EPOCH);
     }
 
     private PreferPrimaries prefer(int partition, String node) {
         return new PreferPrimaries(List.of(new Preference(cluster.id("default", partition), id(node))));
     }
 
-    private RecoverPartition recover(List<String> survivors, Set<NodeId> up) {
-        return new RecoverPartition(
-                cluster.id("default", 0), survivors.stream().map(NodeId::new).toList(), up, 9);
+    private static TopologyCommand recover(List<String> survivors, Set<NodeId> up) {
+        var nodes = survivors.stream().map(NodeId::new).toList();
+        return ordered(new RecoverPartition("default", 0, nodes), up);
     }
 
     private static EndMoves end(long id, Outcome outcome) {

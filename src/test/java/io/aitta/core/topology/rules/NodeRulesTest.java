@@ -1,14 +1,22 @@
 package io.aitta.core.topology.rules;
 
 import static io.aitta.core.topology.rules.TopologyDriver.id;
+import static io.aitta.core.topology.rules.TopologyDriver.ordered;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.topology.EndedMove;
-import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.Move;
 import io.aitta.core.topology.NodeInfo;
 import io.aitta.core.topology.NodeOrders;
+import io.aitta.core.topology.Order.CreateTable;
+import io.aitta.core.topology.Order.DrainNode;
+import io.aitta.core.topology.Order.RemoveNode;
+import io.aitta.core.topology.Order.SetLearners;
+import io.aitta.core.topology.Order.SetNodeWeight;
+import io.aitta.core.topology.Order.SetNodeZone;
+import io.aitta.core.topology.Order.SetReplicas;
+import io.aitta.core.topology.Order.UndrainNode;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.PlannedMove;
 import io.aitta.core.topology.Refusal;
@@ -17,19 +25,10 @@ import io.aitta.core.topology.RemovedNode;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.TopologyCommand.BeginMoves;
-import io.aitta.core.topology.TopologyCommand.CreateTable;
-import io.aitta.core.topology.TopologyCommand.DrainNode;
 import io.aitta.core.topology.TopologyCommand.EndMoves;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
 import io.aitta.core.topology.TopologyCommand.RegisterNode;
-import io.aitta.core.topology.TopologyCommand.RemoveNode;
 import io.aitta.core.topology.TopologyCommand.ReportBalanced;
-import io.aitta.core.topology.TopologyCommand.SetLearners;
-import io.aitta.core.topology.TopologyCommand.SetNodeWeight;
-import io.aitta.core.topology.TopologyCommand.SetNodeZone;
-import io.aitta.core.topology.TopologyCommand.SetReplicas;
-import io.aitta.core.topology.TopologyCommand.TableDefaults;
-import io.aitta.core.topology.TopologyCommand.UndrainNode;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -46,9 +45,29 @@ class NodeRulesTest {
         cluster.accept(register("n4"));
         assertThat(cluster.table("default").balanceDue()).isTrue();
         assertThat(cluster.table("_meta").balanceDue()).isFalse();
-        cluster.accept(new ReportBalanced(List.of("default", "_meta", "none")));
+        cluster.accept(balanced("default", "_meta", "none"));
         assertThat(cluster.table("default").balanceDue()).isFalse();
-        cluster.unchangedBy(new ReportBalanced(List.of("default")));
+        cluster.unchangedBy(balanced("default"));
+    }
+
+    @Test
+    void aBalanceThatWasSeenBeforeAnotherNodeCameDoesNotCount() {
+        cluster.accept(register("n4"));
+        ReportBalanced early = balanced("default");
+        cluster.accept(register("n5"));
+        assertThat(cluster.refused(early).reason()).isEqualTo(Reason.STALE_EPOCH);
+        assertThat(cluster.table("default").balanceDue()).isTrue();
+    }
+
+    @Test
+    void aTableThatIsMadeWhileANodeIsAwayIsBalancedWhenItIsBack() {
+        cluster.accept(create("t"));
+        assertThat(cluster.table("t").balanceDue()).isFalse();
+        cluster.accept(ordered(create("u"), cluster.upBut("n3")));
+        assertThat(cluster.table("u").balanceDue()).isTrue();
+        cluster.accept(new SetNodeWeight(id("n3"), 0));
+        cluster.accept(ordered(create("v"), cluster.upBut("n3")));
+        assertThat(cluster.table("v").balanceDue()).as("it gets nothing anyway").isFalse();
     }
 
     @Test
@@ -69,7 +88,7 @@ class NodeRulesTest {
         cluster.accept(new SetNodeWeight(id("n1"), 2));
         assertThat(cluster.table("default").balanceDue()).isTrue();
         cluster.unchangedBy(new SetNodeWeight(id("n1"), 2));
-        cluster.accept(new ReportBalanced(List.of("default")));
+        cluster.accept(balanced("default"));
         cluster.accept(new SetNodeZone(id("n2"), "west"));
         assertThat(cluster.table("default").balanceDue()).isTrue();
     }
@@ -97,7 +116,7 @@ class NodeRulesTest {
     @Test
     void aDrainedNodeGetsNothingOfANewTableUntilItIsUndrained() {
         cluster.accept(register("n4"));
-        cluster.accept(new ReportBalanced(List.of("default")));
+        cluster.accept(balanced("default"));
         cluster.accept(drain("n2"));
         assertThat(cluster.node("n2").orders().draining()).isTrue();
         assertThat(cluster.table("default").balanceDue()).isFalse();
@@ -115,7 +134,7 @@ class NodeRulesTest {
     @Test
     void theLastNodeThatCouldHoldAnythingIsNotDrained() {
         assertThat(cluster.refused(drain("n9")).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(cluster.refused(new DrainNode(id("n1"), Optional.empty(), Set.of(id("n1"))))
+        assertThat(cluster.refused(ordered(new DrainNode(id("n1"), Optional.empty()), Set.of(id("n1"))))
                         .reason())
                 .isEqualTo(Reason.NOT_ENOUGH_NODES);
         cluster.accept(new SetNodeWeight(id("n1"), 0));
@@ -134,10 +153,10 @@ class NodeRulesTest {
                         "node n3 cannot be drained: table 'default' wants 3 replicas of each partition, and 2 node(s)"
                                 + " would be left that can hold them (up, not being drained and with a weight above 0); start"
                                 + " another one first, or lower the number: aitta table set-replicas default 2");
-        assertThat(cluster.refused(new DrainNode(id("n3"), Optional.of(id("n1")), cluster.up()))
+        assertThat(cluster.refused(new DrainNode(id("n3"), Optional.of(id("n1"))))
                         .message())
                 .contains("table 'default'");
-        cluster.accept(new SetReplicas("default", 2, cluster.up()));
+        cluster.accept(new SetReplicas("default", 2));
         cluster.accept(drain("n3"));
         assertThat(cluster.refused(drain("n2")).message()).contains("1 node(s)").endsWith("set-replicas default 1");
     }
@@ -145,7 +164,7 @@ class NodeRulesTest {
     @Test
     void aNodeThatMakesRoomForADrainMustBeUpAndTakeReplicas() {
         cluster.accept(register("n4"));
-        assertThat(cluster.refused(new DrainNode(id("n3"), Optional.empty(), cluster.upBut("n4")))
+        assertThat(cluster.refused(ordered(new DrainNode(id("n3"), Optional.empty()), cluster.upBut("n4")))
                         .message())
                 .contains("2 node(s)");
         cluster.accept(new SetNodeWeight(id("n4"), 0));
@@ -163,7 +182,7 @@ class NodeRulesTest {
     void replicasThatStayWhereTheyAreNeedNoRoom() {
         cluster.accept(register("n4"));
         cluster.accept(new SetNodeWeight(id("n1"), 0));
-        var n2IsDown = new DrainNode(id("n3"), Optional.empty(), cluster.upBut("n2"));
+        var n2IsDown = ordered(new DrainNode(id("n3"), Optional.empty()), cluster.upBut("n2"));
         assertThat(cluster.events(n2IsDown))
                 .as("n1 of weight 0 and n2, which is down, keep theirs")
                 .isNotEmpty();
@@ -173,19 +192,18 @@ class NodeRulesTest {
     void aTableThatIsShortOfNodesAnywayKeepsOnlyThoseNodesThatItIsOn() {
         var pair = new TopologyDriver("n1", "n2");
         assertThat(pair.table("default").replicas()).isEqualTo(3);
-        assertThat(pair.refused(new DrainNode(id("n2"), Optional.empty(), pair.up()))
-                        .message())
+        assertThat(pair.refused(new DrainNode(id("n2"), Optional.empty())).message())
                 .contains("wants 3 replicas")
                 .endsWith("set-replicas default 1");
         pair.accept(register("n3"));
-        pair.accept(new DrainNode(id("n3"), Optional.empty(), pair.up()));
+        pair.accept(new DrainNode(id("n3"), Optional.empty()));
         pair.accept(new UndrainNode(id("n3")));
-        pair.accept(new DrainNode(id("n2"), Optional.empty(), pair.up()));
+        pair.accept(new DrainNode(id("n2"), Optional.empty()));
     }
 
     @Test
     void theSystemsOwnTableGoesWithFewerReplicasWhereNodesAreFewer() {
-        cluster.accept(new SetReplicas("default", 1, cluster.up()));
+        cluster.accept(new SetReplicas("default", 1));
         cluster.accept(drain("n3"));
         cluster.accept(drain("n2"));
     }
@@ -196,7 +214,7 @@ class NodeRulesTest {
         cluster.accept(new SetNodeZone(id("n4"), "west"));
         cluster.accept(new SetLearners("default", "west", 1));
         var learner = PlannedMove.add(cluster.id("default", 0), id("n4"), ReplicaInfo.Role.LEARNER, Move.Cause.FILL);
-        cluster.accept(new BeginMoves(Epoch.ZERO, List.of(learner), 1));
+        cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(learner), 1));
         cluster.accept(new EndMoves(List.of(new MoveEnd(1, EndedMove.Outcome.DONE, "")), 2));
         assertThat(cluster.refused(drain("n4")).message())
                 .contains("wants 1 learner(s) of each partition in zone 'west', and 0 node(s) there")
@@ -217,9 +235,9 @@ class NodeRulesTest {
         cluster.accept(new SetNodeWeight(id("n3"), 0));
         assertThat(replace("n1", "n3", cluster.up())).isEqualTo(Reason.NOT_ENOUGH_NODES);
 
-        cluster.accept(new DrainNode(id("n1"), Optional.of(id("n4")), cluster.up()));
+        cluster.accept(new DrainNode(id("n1"), Optional.of(id("n4"))));
         assertThat(cluster.node("n1").orders().replacedBy()).contains(id("n4"));
-        cluster.accept(new RemoveNode(id("n4"), false, cluster.up()));
+        cluster.accept(new RemoveNode(id("n4"), false));
         assertThat(cluster.node("n1").orders())
                 .as("a replacement that is gone is none")
                 .isEqualTo(NodeOrders.NONE.drained(Optional.empty()));
@@ -228,7 +246,7 @@ class NodeRulesTest {
     @Test
     void aNodeThatHoldsNothingIsRemovedAndItsDataDirectoryCannotComeBack() {
         cluster.accept(register("n4"));
-        cluster.accept(new RemoveNode(id("n4"), false, cluster.up()));
+        cluster.accept(new RemoveNode(id("n4"), false));
         assertThat(cluster.topology().node(id("n4"))).isEmpty();
         assertThat(cluster.topology().removed())
                 .containsExactly(
@@ -239,7 +257,7 @@ class NodeRulesTest {
         assertThat(cluster.refused(drain("n4")).message()).contains("removed in epoch 3");
 
         cluster.accept(new RegisterNode(NodeInfo.told(id("n4"), "i-new", "n4", 1, 2, 3, "z", 1)));
-        cluster.accept(new RemoveNode(id("n4"), false, cluster.up()));
+        cluster.accept(new RemoveNode(id("n4"), false));
         assertThat(cluster.refused(register("n4")).reason())
                 .as("nor after another one had its id")
                 .isEqualTo(Reason.NODE_REMOVED);
@@ -247,29 +265,27 @@ class NodeRulesTest {
 
     @Test
     void aNodeThatHoldsSomethingIsNotRemovedUnlessItIsGoneForGood() {
-        Refusal full = cluster.refused(new RemoveNode(id("n1"), false, cluster.upBut("n1")));
+        Refusal full = cluster.refused(ordered(new RemoveNode(id("n1"), false), cluster.upBut("n1")));
         assertThat(full.reason()).isEqualTo(Reason.NODE_NOT_EMPTY);
         assertThat(full.message()).contains("17 replica(s)").contains("drain").contains("--force");
-        assertThat(cluster.refused(new RemoveNode(id("n1"), true, cluster.up())).reason())
-                .isEqualTo(Reason.NODE_IS_UP);
-        assertThat(cluster.refused(new RemoveNode(id("n9"), true, cluster.up())).reason())
-                .isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(cluster.refused(new RemoveNode(id("n1"), true)).reason()).isEqualTo(Reason.NODE_IS_UP);
+        assertThat(cluster.refused(new RemoveNode(id("n9"), true)).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
 
-        cluster.accept(new RemoveNode(id("n1"), true, cluster.upBut("n1")));
+        cluster.accept(ordered(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
         assertThat(cluster.node("n1").orders()).isEqualTo(NodeOrders.NONE.givenUp());
-        cluster.unchangedBy(new RemoveNode(id("n1"), true, cluster.upBut("n1")));
+        cluster.unchangedBy(ordered(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
     }
 
     @Test
     void aNodeThatWasGivenUpIsRemovedWhenAllItHeldIsElsewhere() {
-        cluster.accept(new RemoveNode(id("n1"), true, cluster.upBut("n1")));
+        cluster.accept(ordered(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
         for (PartitionInfo held : cluster.topology().partitionsOn(id("n1"))) {
             var away = PlannedMove.remove(held.id(), id("n1"), Move.Cause.REPAIR);
-            cluster.accept(new BeginMoves(Epoch.ZERO, List.of(away), 1));
+            cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(away), 1));
             long move = cluster.topology().moves().begun();
             cluster.accept(new EndMoves(List.of(new MoveEnd(move, EndedMove.Outcome.DONE, "")), 2));
         }
-        cluster.accept(new RemoveNode(id("n1"), true, cluster.upBut("n1")));
+        cluster.accept(ordered(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
         assertThat(cluster.topology().node(id("n1"))).isEmpty();
         assertThat(cluster.table("default").balanceDue()).isTrue();
     }
@@ -277,21 +293,26 @@ class NodeRulesTest {
     @Test
     void theLastNodeAndTheLastMemberOfMetaStay() {
         var single = new TopologyDriver("n1");
-        assertThat(single.refused(new RemoveNode(id("n1"), true, Set.of())).reason())
+        assertThat(single.refused(ordered(new RemoveNode(id("n1"), true), Set.of()))
+                        .reason())
                 .isEqualTo(Reason.NOT_ENOUGH_NODES);
         single.accept(register("n2"));
-        Refusal meta = single.refused(new RemoveNode(id("n1"), true, Set.of(id("n2"))));
+        Refusal meta = single.refused(ordered(new RemoveNode(id("n1"), true), Set.of(id("n2"))));
         assertThat(meta.reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
         assertThat(meta.message()).contains("_meta");
     }
 
     private Reason replace(String node, String replacement, Set<NodeId> up) {
-        return cluster.refused(new DrainNode(id(node), Optional.of(id(replacement)), up))
+        return cluster.refused(ordered(new DrainNode(id(node), Optional.of(id(replacement))), up))
                 .reason();
     }
 
     private DrainNode drain(String node) {
-        return new DrainNode(id(node), Optional.empty(), cluster.up());
+        return new DrainNode(id(node), Optional.empty());
+    }
+
+    private ReportBalanced balanced(String... tables) {
+        return new ReportBalanced(cluster.topology().epoch(), List.of(tables));
     }
 
     private static RegisterNode register(String node) {
@@ -299,12 +320,6 @@ class NodeRulesTest {
     }
 
     private CreateTable create(String name) {
-        return new CreateTable(
-                name,
-                OptionalInt.of(1),
-                OptionalInt.empty(),
-                TableOptions.DEFAULT,
-                new TableDefaults(16, 3),
-                cluster.up());
+        return new CreateTable(name, OptionalInt.of(1), OptionalInt.empty(), TableOptions.DEFAULT);
     }
 }

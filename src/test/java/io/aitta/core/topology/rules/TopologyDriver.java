@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Refusal;
 import io.aitta.core.topology.TableInfo;
@@ -19,6 +20,8 @@ import java.util.stream.Stream;
 
 /** Applies commands to a topology, one after another. */
 final class TopologyDriver {
+    static final long NOW_MILLIS = 77;
+
     private Topology topology;
 
     TopologyDriver(String... nodes) {
@@ -27,6 +30,23 @@ final class TopologyDriver {
 
     Topology topology() {
         return topology;
+    }
+
+    /** An order, with the nodes that are up when it is decided. */
+    static TopologyCommand ordered(Order order, Set<NodeId> up) {
+        return new TopologyCommand.Ordered(order, up, new TopologyCommand.TableDefaults(16, 3), NOW_MILLIS);
+    }
+
+    void accept(Order order) {
+        accept(ordered(order, up()));
+    }
+
+    void unchangedBy(Order order) {
+        unchangedBy(ordered(order, up()));
+    }
+
+    Refusal refused(Order order) {
+        return refused(ordered(order, up()));
     }
 
     void accept(TopologyCommand command) {

@@ -1,5 +1,6 @@
 package io.aitta.core.topology.rules;
 
+import static io.aitta.core.topology.rules.TopologyDriver.ordered;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,6 +9,12 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Term;
 import io.aitta.core.topology.Epoch;
 import io.aitta.core.topology.NodeInfo;
+import io.aitta.core.topology.Order;
+import io.aitta.core.topology.Order.AlterTable;
+import io.aitta.core.topology.Order.CreateTable;
+import io.aitta.core.topology.Order.DropTable;
+import io.aitta.core.topology.Order.SetLearners;
+import io.aitta.core.topology.Order.SetReplicas;
 import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.Primary;
 import io.aitta.core.topology.Refusal;
@@ -17,14 +24,9 @@ import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
-import io.aitta.core.topology.TopologyCommand.AlterTable;
-import io.aitta.core.topology.TopologyCommand.CreateTable;
-import io.aitta.core.topology.TopologyCommand.DropTable;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.core.topology.TopologyCommand.RegisterNode;
 import io.aitta.core.topology.TopologyCommand.ReportPrimaries;
-import io.aitta.core.topology.TopologyCommand.SetLearners;
-import io.aitta.core.topology.TopologyCommand.SetReplicas;
 import io.aitta.core.topology.TopologyCommand.TableDefaults;
 import io.aitta.core.topology.TopologyEvent;
 import java.util.ArrayList;
@@ -74,7 +76,8 @@ class TopologyStateTest {
     void theWantedNumberOfMetaReplicasIsToldOrTheNextOddOne() {
         assertThat(founded("n1", "n2").table("_meta").orElseThrow().replicas()).isEqualTo(3);
         List<NodeInfo> nodes = List.of(node("n1", 1));
-        var found = new TopologyCommand.FoundCluster("c1", nodes, List.of(id("n1")), 5, create("default", 1, 1));
+        var found =
+                new TopologyCommand.FoundCluster("c1", nodes, List.of(id("n1")), 5, create("default", 1, 1), DEFAULTS);
         var events = ((Decision.Accepted) TopologyState.decide(Topology.EMPTY, found)).events();
         topology = TopologyState.evolve(Topology.EMPTY, events);
         assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(5);
@@ -112,8 +115,8 @@ class TopologyStateTest {
         assertThat(refused(create("t", -1, 1)).message()).contains("4294967295");
         accept(create("t", 4096, 1));
         assertThat(refused(create("u", 0, 1)).reason()).isEqualTo(Reason.BAD_PARTITIONS);
-        accept(new CreateTable(
-                "u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.DEFAULT, DEFAULTS, Set.of(id("n1"))));
+        accept(ordered(
+                new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.DEFAULT), Set.of(id("n1"))));
         assertThat(topology.table("u").orElseThrow().partitions()).isEqualTo(16);
     }
 
@@ -129,12 +132,8 @@ class TopologyStateTest {
     @Test
     void aNodeThatIsNotUpOrHasNoWeightGetsNothing() {
         accept(new RegisterNode(node("n4", 0)));
-        var upOnly = new CreateTable(
-                "t",
-                OptionalInt.of(4),
-                OptionalInt.empty(),
-                TableOptions.DEFAULT,
-                DEFAULTS,
+        var upOnly = ordered(
+                new CreateTable("t", OptionalInt.of(4), OptionalInt.empty(), TableOptions.DEFAULT),
                 Set.of(id("n1"), id("n3"), id("n4")));
         accept(upOnly);
         assertThat(topology.table("t").orElseThrow().replicas())
@@ -142,8 +141,9 @@ class TopologyStateTest {
                 .isEqualTo(3);
         assertThat(topology.partitionsOf("t"))
                 .allSatisfy(partition -> assertThat(partition.voters()).containsExactlyInAnyOrder(id("n1"), id("n3")));
-        assertThat(refused(new CreateTable(
-                                "u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.DEFAULT, DEFAULTS, Set.of()))
+        assertThat(refused(ordered(
+                                new CreateTable("u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.DEFAULT),
+                                Set.of()))
                         .reason())
                 .isEqualTo(Reason.NOT_ENOUGH_NODES);
     }
@@ -151,8 +151,9 @@ class TopologyStateTest {
     @Test
     void anAlterationChangesTheOptionsThatAreGivenAndNothingElse() {
         var options = new TableOptions(60_000, TableOptions.Consistency.SESSION, 100);
-        accept(new CreateTable(
-                "t", OptionalInt.of(2), OptionalInt.of(1), options, DEFAULTS, Set.of(id("n1"), id("n2"), id("n3"))));
+        accept(ordered(
+                new CreateTable("t", OptionalInt.of(2), OptionalInt.of(1), options),
+                Set.of(id("n1"), id("n2"), id("n3"))));
         assertThat(topology.table("t").orElseThrow().options()).isEqualTo(options);
         var before = topology.table("t").orElseThrow();
 
@@ -161,7 +162,8 @@ class TopologyStateTest {
                 .contains(before.withOptions(new TableOptions(0, TableOptions.Consistency.SESSION, 7)));
         var epoch = topology.epoch();
         assertThat(TopologyState.decide(
-                        topology, new AlterTable("t", OptionalLong.of(0), Optional.empty(), OptionalInt.empty())))
+                        topology,
+                        ordered(new AlterTable("t", OptionalLong.of(0), Optional.empty(), OptionalInt.empty()), up())))
                 .as("nothing new is no new epoch")
                 .isEqualTo(new Decision.Accepted(List.of()));
         assertThat(topology.epoch()).isEqualTo(epoch);
@@ -271,7 +273,7 @@ class TopologyStateTest {
                             .term())
                     .isEqualTo(new Term(7));
         }
-        accept(new TopologyCommand.RecoverPartition(first, List.of(id("n1")), Set.of(id("n1")), 5));
+        accept(ordered(new Order.RecoverPartition("default", 0, List.of(id("n1"))), Set.of(id("n1"))));
         assertThat(topology.partition(first).orElseThrow().term()).isEqualTo(new Term(7));
         assertThat(events(reports(report(first, 6, "n1")))).as("an older term").isEmpty();
         accept(reports(report(first, 8, "n1")));
@@ -297,23 +299,22 @@ class TopologyStateTest {
 
     @Test
     void everyCommandHasARule() {
-        for (Class<?> kind : TopologyCommand.class.getPermittedSubclasses()) {
-            assertThat(TopologyState.knows(kind)).as("%s", kind).isTrue();
-        }
+        assertThat(TopologyCommand.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
+        assertThat(Order.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
     }
 
     @Test
     void theWantedNumberOfReplicasIsChanged() {
         accept(new RegisterNode(node("n4", 1)));
-        accept(new SetReplicas("default", 4, up()));
+        accept(new SetReplicas("default", 4));
         assertThat(topology.table("default").orElseThrow().replicas()).isEqualTo(4);
-        assertThat(events(new SetReplicas("default", 4, Set.of()))).isEmpty();
-        assertThat(refused(new SetReplicas("default", 5, up())).reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
-        assertThat(refused(new SetReplicas("default", 0, up())).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(refused(new SetReplicas("default", 8, up())).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(refused(new SetReplicas("none", 1, up())).reason()).isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(refused(new SetReplicas("_other", 1, up())).reason()).isEqualTo(Reason.TABLE_PROTECTED);
-        accept(new SetReplicas("default", 1, Set.of()));
+        assertThat(events(ordered(new SetReplicas("default", 4), Set.of()))).isEmpty();
+        assertThat(refused(new SetReplicas("default", 5)).reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(refused(new SetReplicas("default", 0)).reason()).isEqualTo(Reason.BAD_REPLICAS);
+        assertThat(refused(new SetReplicas("default", 8)).reason()).isEqualTo(Reason.BAD_REPLICAS);
+        assertThat(refused(new SetReplicas("none", 1)).reason()).isEqualTo(Reason.TABLE_NOT_FOUND);
+        assertThat(refused(new SetReplicas("_other", 1)).reason()).isEqualTo(Reason.TABLE_PROTECTED);
+        accept(ordered(new SetReplicas("default", 1), Set.of()));
         assertThat(topology.table("default").orElseThrow().replicas())
                 .as("to have fewer, no nodes are needed")
                 .isEqualTo(1);
@@ -321,14 +322,14 @@ class TopologyStateTest {
 
     @Test
     void metaTakesOddNumbersOfReplicas() {
-        assertThat(refused(new SetReplicas("_meta", 2, up())).message()).contains("1, 3, 5 or 7");
-        accept(new SetReplicas("_meta", 1, up()));
+        assertThat(refused(new SetReplicas("_meta", 2)).message()).contains("1, 3, 5 or 7");
+        accept(new SetReplicas("_meta", 1));
         assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(1);
     }
 
     @Test
     void learnersAreWantedInAZoneThatHasNodesForThem() {
-        accept(new TopologyCommand.SetNodeZone(id("n3"), "west"));
+        accept(new Order.SetNodeZone(id("n3"), "west"));
         accept(new SetLearners("default", "west", 1));
         assertThat(topology.table("default").orElseThrow().learners()).containsExactly(Map.entry("west", 1));
         assertThat(events(new SetLearners("default", "west", 1))).isEmpty();
@@ -353,27 +354,30 @@ class TopologyStateTest {
         for (int table = 0; table < 7; table++) {
             accept(create("t" + table, 4096, 4));
         }
-        accept(new SetReplicas("t0", 7, up()));
-        assertThat(refused(new SetReplicas("t1", 5, up())).message()).contains("131072");
+        accept(new SetReplicas("t0", 7));
+        assertThat(refused(new SetReplicas("t1", 5)).message()).contains("131072");
         assertThat(refused(new SetLearners("t1", "z", 1)).message()).contains("131072");
     }
 
     @Test
     void aBalanceIsDueWhenItIsAskedForAndPausedWhenThatIs() {
         accept(create("t", 1, 1));
-        accept(new TopologyCommand.Rebalance(Optional.of("t")));
+        accept(new Order.Rebalance(Optional.of("t"), OptionalLong.empty()));
         assertThat(topology.table("default").orElseThrow().balanceDue()).isFalse();
-        accept(new TopologyCommand.Rebalance(Optional.empty()));
+        accept(new Order.Rebalance(Optional.empty(), OptionalLong.empty()));
         assertThat(topology.tables())
                 .allSatisfy(table -> assertThat(table.balanceDue()).isEqualTo(!table.protectedSystem()));
-        assertThat(events(new TopologyCommand.Rebalance(Optional.empty()))).isEmpty();
-        assertThat(refused(new TopologyCommand.Rebalance(Optional.of("none"))).reason())
+        assertThat(events(new Order.Rebalance(Optional.empty(), OptionalLong.empty())))
+                .isEmpty();
+        assertThat(refused(new Order.Rebalance(Optional.of("none"), OptionalLong.empty()))
+                        .reason())
                 .isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(refused(new TopologyCommand.Rebalance(Optional.of("_meta"))).reason())
+        assertThat(refused(new Order.Rebalance(Optional.of("_meta"), OptionalLong.empty()))
+                        .reason())
                 .isEqualTo(Reason.TABLE_PROTECTED);
-        accept(new TopologyCommand.PauseBalancing(true));
+        accept(new Order.PauseBalancing(true));
         assertThat(topology.moves().balancingPaused()).isTrue();
-        assertThat(events(new TopologyCommand.PauseBalancing(true))).isEmpty();
+        assertThat(events(new Order.PauseBalancing(true))).isEmpty();
     }
 
     @Test
@@ -393,27 +397,32 @@ class TopologyStateTest {
     static Topology founded(String... names) {
         List<NodeInfo> nodes = Stream.of(names).map(name -> node(name, 1)).toList();
         var ids = nodes.stream().map(NodeInfo::id).toList();
-        var first = new CreateTable(
-                "default",
-                OptionalInt.empty(),
-                OptionalInt.empty(),
-                TableOptions.DEFAULT,
-                DEFAULTS,
-                new HashSet<>(ids));
-        var found = new TopologyCommand.FoundCluster("c1", nodes, ids, ids.size() | 1, first);
+        var first = new CreateTable("default", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
+        var found = new TopologyCommand.FoundCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULTS);
         var decision = (Decision.Accepted) TopologyState.decide(Topology.EMPTY, found);
         return TopologyState.evolve(Topology.EMPTY, decision.events());
     }
 
     private CreateTable create(String name, int partitions, int replicas) {
-        return new CreateTable(
-                name, OptionalInt.of(partitions), OptionalInt.of(replicas), TableOptions.DEFAULT, DEFAULTS, up());
+        return new CreateTable(name, OptionalInt.of(partitions), OptionalInt.of(replicas), TableOptions.DEFAULT);
     }
 
     private Set<NodeId> up() {
         var up = new HashSet<NodeId>();
         topology.nodes().forEach(node -> up.add(node.id()));
         return up;
+    }
+
+    private void accept(Order order) {
+        accept(ordered(order, up()));
+    }
+
+    private List<TopologyEvent> events(Order order) {
+        return events(ordered(order, up()));
+    }
+
+    private Refusal refused(Order order) {
+        return refused(ordered(order, up()));
     }
 
     private void accept(TopologyCommand command) {

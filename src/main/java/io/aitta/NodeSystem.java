@@ -1,0 +1,88 @@
+package io.aitta;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigValueFactory;
+import io.aitta.config.BindFailures;
+import io.aitta.config.ConfigException;
+import io.aitta.config.NodeSettings;
+import io.aitta.config.NotAvailableException;
+import io.aitta.core.NodeId;
+import io.aitta.core.topology.Topology;
+import io.aitta.orchestrator.MajorityDowning;
+import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.security.NodeTls;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.channels.UnresolvedAddressException;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.BootstrapSetup;
+import org.apache.pekko.actor.setup.ActorSystemSetup;
+import org.apache.pekko.actor.setup.Setup;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.remote.artery.tcp.SSLEngineProviderSetup;
+
+/** Starts the actor system of a node, which connects it with the other nodes of the cluster. */
+final class NodeSystem {
+    private static final String NAME = "aitta";
+
+    private NodeSystem() {}
+
+    /** @throws NotAvailableException if the name service does not know the host */
+    static void requireKnownHost(String host) {
+        try {
+            InetAddress.getByName(host);
+        } catch (UnknownHostException unknown) {
+            // The name may become known later, for example when DNS has just been changed, so a retry may help.
+            throw new NotAvailableException(
+                    "this machine cannot find the address of " + host
+                            + "; correct --host, or the name service (DNS, /etc/hosts)",
+                    unknown);
+        }
+    }
+
+    /**
+     * @param replicationPort the port for replicas, which the other nodes learn from the cluster
+     * @param tls absent: connections between nodes are not encrypted
+     * @param topology the newest topology that this node knows
+     * @throws ConfigException if the cluster port cannot be opened
+     */
+    static ActorSystem<Void> start(
+            Config config,
+            NodeSettings node,
+            NodeId self,
+            int replicationPort,
+            Optional<NodeTls> tls,
+            Supplier<Topology> topology) {
+        var setups = new ArrayList<Setup>();
+        setups.add(new MajorityDowning.TopologySetup(topology));
+        tls.ifPresent(provider -> setups.add(SSLEngineProviderSetup.create(system -> provider)));
+        var own = ConfigFactory.parseMap(Map.of(
+                "pekko.remote.artery.canonical.hostname",
+                node.host(),
+                "pekko.remote.artery.canonical.port",
+                node.clusterPort(),
+                "pekko.cluster.roles",
+                NodeDirectory.rolesOf(self, replicationPort)));
+        var encrypted = tls.isPresent()
+                ? own.withValue("pekko.remote.artery.transport", ConfigValueFactory.fromAnyRef("tls-tcp"))
+                : own;
+        setups.add(BootstrapSetup.create(encrypted.withFallback(config)));
+        try {
+            return Adapter.toTyped(org.apache.pekko.actor.ActorSystem.create(
+                    NAME, ActorSystemSetup.create(setups.toArray(Setup[]::new))));
+        } catch (RuntimeException failure) {
+            for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+                if (cause instanceof BindException || cause instanceof UnresolvedAddressException) {
+                    throw BindFailures.explained(node.host(), node.clusterPort(), "--cluster-port", cause);
+                }
+            }
+            throw failure;
+        }
+    }
+}

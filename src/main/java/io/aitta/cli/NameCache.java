@@ -1,0 +1,50 @@
+package io.aitta.cli;
+
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Caches the names of tables or nodes for completion, so that the user never waits for the cluster. Names that are older than
+ * five seconds are fetched again in the background. Thread-safe.
+ */
+final class NameCache {
+    private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private record Answer(List<String> names, long atNanos) {}
+
+    private final Supplier<CompletionStage<List<String>>> cluster;
+    private final LongSupplier nanoClock;
+    private final AtomicBoolean asking = new AtomicBoolean();
+    /** The last names; null before the first answer. */
+    private volatile Answer answer;
+
+    /** @param cluster fetches the names without blocking */
+    NameCache(Supplier<CompletionStage<List<String>>> cluster, LongSupplier nanoClock) {
+        this.cluster = cluster;
+        this.nanoClock = nanoClock;
+    }
+
+    /** Returns the names from the last answer; none if there was no answer. */
+    List<String> known() {
+        Answer last = answer;
+        boolean old = last == null || nanoClock.getAsLong() - last.atNanos > FRESH_NANOS;
+        if (old && asking.compareAndSet(false, true)) {
+            ask();
+            last = answer;
+        }
+        return last == null ? List.of() : last.names;
+    }
+
+    private void ask() {
+        cluster.get().whenComplete((names, failure) -> {
+            // Commands report such failures. For completion, old names are better than none.
+            List<String> before = answer == null ? List.of() : answer.names;
+            answer = new Answer(failure == null ? List.copyOf(names) : before, nanoClock.getAsLong());
+            asking.set(false);
+        });
+    }
+}

@@ -1,0 +1,279 @@
+package io.aitta.cli.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.backup.BackupCreate;
+import io.aitta.backup.BackupDirectory;
+import io.aitta.backup.BackupException;
+import io.aitta.backup.BackupSource;
+import io.aitta.backup.BackupVerify;
+import io.aitta.backup.Manifest;
+import io.aitta.backup.Manifest.PartitionFile;
+import io.aitta.backup.Manifest.TableBackup;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Interrupts;
+import io.aitta.cli.command.TransferProgress;
+import io.aitta.cli.command.ValueFiles;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.ByteSizes;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Json;
+import io.aitta.cli.text.TextTable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Groups the commands about backups. */
+@Command(
+        name = "backup",
+        description = "Creates, verifies and shows backups.",
+        subcommands = {
+            BackupCommand.CreateCommand.class,
+            BackupCommand.VerifyCommand.class,
+            BackupCommand.ListCommand.class,
+            BackupCommand.DescribeCommand.class
+        })
+final class BackupCommand extends CommandGroup {
+    /** The base of the commands that read backups. */
+    abstract static class OfBackups extends CliCommand {
+        @Parameters(index = "0", paramLabel = "DIR", description = "The directory with the backups.")
+        Path directory;
+
+        abstract int run(BackupDirectory place) throws IOException;
+
+        @Override
+        public final Integer call() {
+            try {
+                return run(new BackupDirectory(directory));
+            } catch (BackupException | IOException e) {
+                throw failed(e);
+            }
+        }
+    }
+
+    @Command(
+            name = "create",
+            description = {
+                "Backs up all tables of the cluster, or one, while clients use them.",
+                "The backup has every write that was acknowledged before the command began. Each partition "
+                        + "is a snapshot, one taken after the other. The first backup in DIR is full. Later ones are "
+                        + "incremental, except for partitions whose older changes the cluster no longer keeps. If a "
+                        + "node fails, its partitions are read again from another node.",
+                "A backup is valid only when all of it is on disk. Use --resume to continue one that was "
+                        + "interrupted or found the disk full. Without --resume, the next backup deletes the "
+                        + "unfinished one and starts again."
+            },
+            footerHeading =
+                    "JSON: {\"directory\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"mark_millis\",\"millis\"}",
+            footer = {
+                "  aitta backup create /backups/shop",
+                "  aitta backup create /backups/users --table users",
+                "  aitta backup create /backups/shop --full",
+                "  aitta backup create /backups/shop --resume"
+            })
+    static final class CreateCommand extends AdminCommand {
+        @Parameters(paramLabel = "DIR", description = "The directory for the backups of this cluster.")
+        private Path directory;
+
+        @Option(names = "--full", description = "Make a full backup, even if there are earlier ones.")
+        private boolean full;
+
+        @Option(names = "--resume", description = "Continue the backup that was interrupted, if there is one.")
+        private boolean resume;
+
+        @Mixin
+        private TransferProgress.ProgressMixin progress;
+
+        @Override
+        int execute() {
+            var place = new BackupDirectory(directory);
+            var shown = progress.begin(io());
+            var create = new BackupCreate(
+                    place,
+                    BackupSource.of(client(), common().timeout()),
+                    new BackupCreate.Options(namedTable(), full, resume),
+                    now -> shown.update(now.events(), now.bytes(), now.partitionsDone(), now.partitions()),
+                    this::complain);
+            long begun = System.nanoTime();
+            try (shown;
+                    var interrupts = Interrupts.onCtrlC(create::stop)) {
+                var made = create.run();
+                shown.end(made.events(), made.bytes());
+                return report(place, made, Duration.ofNanos(System.nanoTime() - begun));
+            } catch (IOException e) {
+                throw CommandFailed.refused(failed(e).getMessage()
+                        + (Files.isDirectory(place.root())
+                                ? "; --resume continues from here, otherwise the next backup starts again"
+                                : ""));
+            } catch (BackupException e) {
+                throw failed(e);
+            }
+        }
+
+        private int report(BackupDirectory place, Manifest made, Duration took) {
+            String what = made.holdsAllData() ? "keys" : "keys and changes";
+            return answer(
+                    "backup " + made.number() + " of "
+                            + Values.counted(made.tables().size(), "table") + ": " + made.events()
+                            + " "
+                            + what + ", " + ByteSizes.about(made.bytes()) + ", all written before "
+                            + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.shown(took),
+                    () -> summary(made)
+                            .put("directory", place.root().toString())
+                            .put("millis", took.toMillis()));
+        }
+    }
+
+    @Command(
+            name = "verify",
+            description = {
+                "Reads all backups of a directory and reports what is damaged or missing.",
+                "The exit code is 3 if there is damage. This needs no cluster."
+            },
+            footerHeading =
+                    "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\"}; interrupted is true if there is an unfinished backup",
+            footer = "  aitta backup verify /backups/shop")
+    static final class VerifyCommand extends OfBackups {
+        @Mixin
+        private TransferProgress.ProgressMixin progress;
+
+        @Override
+        int run(BackupDirectory place) throws IOException {
+            BackupVerify.Report report;
+            try (var shown = progress.begin(io())) {
+                int[] files = new int[1];
+                report = new BackupVerify(place, bytes -> shown.update(++files[0], bytes, 0, 0)).run();
+                shown.end(report.files(), report.bytes());
+            }
+            if (report.backups() == 0 && report.problems().isEmpty()) {
+                throw CommandFailed.badInput("no complete backup found in " + Values.quoted(directory.toString()));
+            }
+            var interrupted = place.interrupted();
+            interrupted.ifPresent(partial ->
+                    complain(Values.quoted(partial.toString()) + " is an unfinished backup and cannot be restored"));
+            report.problems().forEach(this::complain);
+            answer(
+                    Values.counted(report.backups(), "backup") + ", " + Values.counted(report.files(), "file") + ", "
+                            + ByteSizes.about(report.bytes()) + ": "
+                            + (report.problems().isEmpty()
+                                    ? "no damage found"
+                                    : Values.counted(report.problems().size(), "problem")),
+                    () -> Json.of(report).put("interrupted", interrupted.isPresent()));
+            return report.problems().isEmpty() ? ExitStatus.DONE : ExitStatus.REFUSED_OR_UNAVAILABLE;
+        }
+    }
+
+    @Command(
+            name = "list",
+            description = {"Lists the backups of a directory.", "This needs no cluster."},
+            footerHeading =
+                    "JSON: {\"backups\":[{\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"mark_millis\"}]}",
+            footer = "  aitta backup list /backups/shop")
+    static final class ListCommand extends OfBackups {
+        @Override
+        int run(BackupDirectory place) throws IOException {
+            var manifests = place.manifests();
+            return print(
+                    () -> new TextTable<Manifest>()
+                            .column("NUMBER", Manifest::number)
+                            .column("MARK", manifest -> Instant.ofEpochMilli(manifest.startedMillis()))
+                            .column("KIND", manifest -> manifest.holdsAllData() ? "whole" : "changes")
+                            .column("TABLES", manifest -> manifest.tables().size())
+                            .column("EVENTS", Manifest::events)
+                            .column("SIZE", manifest -> ByteSizes.about(manifest.bytes()))
+                            .of(manifests),
+                    () -> Json.object().set("backups", Json.array(manifests, BackupCommand::summary)));
+        }
+    }
+
+    @Command(
+            name = "describe",
+            description = {"Shows the content of a backup, table by table.", "This needs no cluster."},
+            footerHeading =
+                    """
+            JSON: {"number","cluster",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
+            "replicas","events","bytes","files":[{"partition","base","after_index","index",\
+            "timestamp_millis","events","bytes","crc32c"}]}]}; base 0: the file holds everything
+            """,
+            footer = {"  aitta backup describe /backups/shop", "  aitta -o json backup describe /backups/shop 2"})
+    static final class DescribeCommand extends OfBackups {
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "NUMBER",
+                description = "The number of the backup, as 'backup list' prints it (default: the newest).")
+        private Integer number;
+
+        @Override
+        int run(BackupDirectory place) throws IOException {
+            var numbers = place.numbers();
+            if (numbers.isEmpty() || number != null && !numbers.contains(number)) {
+                throw CommandFailed.notFound("there is no " + (number == null ? "complete backup" : "backup " + number)
+                        + " in " + Values.quoted(directory.toString()));
+            }
+            return describe(place.manifest(number != null ? number : numbers.get(numbers.size() - 1)));
+        }
+
+        private int describe(Manifest manifest) {
+            return print(
+                    () -> "backup " + manifest.number() + " of cluster " + manifest.clusterId()
+                            + ": everything written before " + Instant.ofEpochMilli(manifest.startedMillis()) + "\n"
+                            + new TextTable<TableBackup>()
+                                    .column("TABLE", TableBackup::name)
+                                    .column("PARTITIONS", TableBackup::partitions)
+                                    .column("WHOLE", table -> wholeFiles(table.files()))
+                                    .column("REPLICAS", TableBackup::replicas)
+                                    .column("EVENTS", TableBackup::events)
+                                    .column("SIZE", table -> ByteSizes.about(table.bytes()))
+                                    .of(manifest.tables()),
+                    () -> summary(manifest)
+                            .put("cluster", manifest.clusterId())
+                            .set("tables", Json.array(manifest.tables(), DescribeCommand::json)));
+        }
+
+        private static ObjectNode json(TableBackup table) {
+            var json = Json.object()
+                    .put("name", table.name())
+                    .put("epoch", table.epoch())
+                    .put("partitions", table.partitions())
+                    .put("replicas", table.replicas())
+                    .put("events", table.events())
+                    .put("bytes", table.bytes());
+            json.set("files", Json.array(table.files(), file -> Json.of(file).without("term")));
+            return json;
+        }
+    }
+
+    private static long wholeFiles(List<PartitionFile> files) {
+        return files.stream().filter(PartitionFile::holdsAllData).count();
+    }
+
+    static ObjectNode summary(Manifest manifest) {
+        var files = manifest.tables().stream()
+                .flatMap(table -> table.files().stream())
+                .toList();
+        return Json.object()
+                .put("number", manifest.number())
+                .put("tables", manifest.tables().size())
+                .put("partitions", files.size())
+                .put("whole_partitions", wholeFiles(files))
+                .put("events", manifest.events())
+                .put("bytes", manifest.bytes())
+                .put("mark_millis", manifest.startedMillis());
+    }
+
+    /** Returns the error for a problem with files or with the cluster. The user can run the command again. */
+    static CommandFailed failed(Exception failure) {
+        return CommandFailed.refused(
+                failure instanceof IOException of ? "file error: " + ValueFiles.why(of) : failure.getMessage());
+    }
+}

@@ -1,0 +1,216 @@
+package io.aitta.cli.cluster;
+
+import static io.aitta.cli.text.Json.word;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.CheckClusterRequest;
+import io.aitta.proto.v1.CheckClusterResponse;
+import io.aitta.proto.v1.CheckFinding;
+import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.proto.v1.CompareReplicasRequest;
+import io.aitta.proto.v1.CompareReplicasResponse;
+import io.aitta.proto.v1.ComparisonResult;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.NodeVitals;
+import io.aitta.proto.v1.ReplicaDigest;
+import io.aitta.proto.v1.Table;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Checks whether the whole cluster is healthy. */
+@Command(
+        name = "check",
+        description = {
+            "Checks the health of the whole cluster and reports problems.",
+            "It checks the nodes and their view of the topology, the orchestrator, the replicas of the "
+                    + "topology, the primary and the replicas of every partition, lag, moves without progress, "
+                    + "disks (5 %% or 1 GiB must be free) and clocks (they may differ by 500 ms). Problems that "
+                    + "last only a moment are not reported.",
+            "The verdict is healthy, degraded (everything works, but one more failure may make data "
+                    + "unavailable) or critical. The exit code is 0 if the cluster is healthy, and 1 if not.",
+            "--deep also compares the data of all replicas, by a checksum at the same log index, while "
+                    + "clients go on. Replicas are read one after the other, limited by "
+                    + "aitta.replica.copy-bandwidth. The exit code is 1 if replicas differ or cannot be compared."
+        },
+        footerHeading =
+                """
+        JSON: {"verdict","epoch","partitions","replicas","findings":[{"severity","check","message",..}],
+              "findings_left_out","nodes":[{"node","answered","epoch","clock_ahead_millis","disks":[..]}]}
+              with --deep also "deep":{"partitions","equal","different","not_compared","problems":[..]}
+        """,
+        footer = {
+            "  aitta check",
+            "  aitta check --deep",
+            "  aitta -t users check --deep           only the replicas of one table are compared",
+            "  aitta -o json check | jq -r '.findings[].message'"
+        })
+final class CheckCommand extends CliCommand {
+    private static final long PROGRESS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    @Option(names = "--deep", description = "Also compare the data of all replicas.")
+    private boolean deep;
+
+    @Override
+    public Integer call() {
+        CheckClusterResponse check = admin().checkCluster(CheckClusterRequest.getDefaultInstance());
+        if (!json()) {
+            printText(text(check));
+        }
+        List<Compared> compared = deep ? compareAll() : List.of();
+        if (json()) {
+            ObjectNode json = json(check);
+            if (deep) {
+                json.set("deep", deepJson(compared));
+            }
+            printJson(json);
+        } else if (deep) {
+            printText(deepText(compared));
+        }
+        boolean isHealthy = check.getVerdict() == CheckVerdict.VERDICT_HEALTHY
+                && compared.stream().allMatch(Compared::isEqual);
+        return isHealthy ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+    }
+
+    /** The result of comparing the replicas of one partition. */
+    record Compared(String table, int partition, CompareReplicasResponse answer) {
+        boolean isEqual() {
+            return answer.getResult() == ComparisonResult.REPLICAS_EQUAL;
+        }
+    }
+
+    private List<Compared> compareAll() {
+        List<Table> tables = admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
+                .filter(table -> namedTable().isEmpty() || namedTable().get().equals(table.getName()))
+                .toList();
+        if (tables.isEmpty()) {
+            throw CommandFailed.notFound(
+                    "there is no table " + Values.quoted(namedTable().orElse("")));
+        }
+        int all = tables.stream().mapToInt(Table::getPartitions).sum();
+        var compared = new ArrayList<Compared>(all);
+        long toldAt = System.nanoTime();
+        for (Table table : tables) {
+            for (int partition = 0; partition < table.getPartitions(); partition++) {
+                compared.add(new Compared(table.getName(), partition, compare(table.getName(), partition)));
+                if (System.nanoTime() - toldAt > PROGRESS_INTERVAL_NANOS) {
+                    toldAt = System.nanoTime();
+                    complain("compared " + compared.size() + " of " + all + " partitions");
+                }
+            }
+        }
+        return compared;
+    }
+
+    /**
+     * Compares the replicas of one partition, and asks repeatedly until the result is known. --timeout limits each call.
+     * The nodes limit the duration of the whole comparison.
+     */
+    private CompareReplicasResponse compare(String table, int partition) {
+        var request = CompareReplicasRequest.newBuilder().setTable(table).setPartition(partition);
+        CompareReplicasResponse answer;
+        do {
+            answer = admin().compareReplicas(request.build());
+            request.setComparison(answer.getComparison());
+        } while (answer.getResult() == ComparisonResult.COMPARING);
+        return answer;
+    }
+
+    private static String text(CheckClusterResponse check) {
+        var text = new StringBuilder(word(check.getVerdict()) + ": " + check.getNodesCount() + " nodes, "
+                + check.getPartitions() + " partitions, " + check.getReplicas() + " replicas, epoch "
+                + check.getEpoch() + "\n");
+        if (check.getFindingsCount() > 0) {
+            text.append(new TextTable<CheckFinding>()
+                    .column("SEVERITY", CheckCommand::severity)
+                    .column("CHECK", finding -> word(finding.getKind()))
+                    .column("WHAT", CheckFinding::getMessage)
+                    .of(check.getFindingsList()));
+        }
+        if (check.getFindingsLeftOut() > 0) {
+            text.append("and ").append(check.getFindingsLeftOut()).append(" more\n");
+        }
+        return text.toString();
+    }
+
+    private static ObjectNode json(CheckClusterResponse check) {
+        ObjectNode json = Json.of(check);
+        json.set("findings", Json.array(check.getFindingsList(), CheckCommand::json));
+        json.set("nodes", Json.array(check.getNodesList(), CheckCommand::json));
+        return json;
+    }
+
+    private static ObjectNode json(CheckFinding finding) {
+        ObjectNode json = Json.object().put("severity", severity(finding)).put("check", word(finding.getKind()));
+        if (!finding.getNode().isEmpty()) {
+            json.put("node", finding.getNode());
+        }
+        if (finding.hasPartition()) {
+            json.put("table", finding.getTable()).put("partition", finding.getPartition());
+        }
+        return json.put("message", finding.getMessage());
+    }
+
+    private static ObjectNode json(NodeVitals node) {
+        String answer = ",epoch,clock_ahead_millis,clock_uncertainty_millis,disks";
+        return Json.of(node, "node,answered" + (node.getAnswered() ? answer : ""));
+    }
+
+    private static String severity(CheckFinding finding) {
+        return finding.getSeverity() == CheckVerdict.VERDICT_HEALTHY ? "note" : word(finding.getSeverity());
+    }
+
+    // ---- replicas compared --------------------------------------------------------------------------------------
+
+    private static String deepText(List<Compared> compared) {
+        var text = new StringBuilder("compared the replicas of " + compared.size() + " partitions: "
+                + with(compared, ComparisonResult.REPLICAS_EQUAL) + " equal, "
+                + with(compared, ComparisonResult.REPLICAS_DIFFER) + " different, "
+                + with(compared, ComparisonResult.NOT_COMPARED) + " not compared\n");
+        for (Compared one : compared) {
+            for (ReplicaDigest replica : one.answer().getReplicasList()) {
+                if (replica.getResult() != ComparisonResult.REPLICAS_EQUAL) {
+                    text.append(one.table() + "/" + one.partition() + " on node " + replica.getNode()
+                            + (replica.getResult() == ComparisonResult.REPLICAS_DIFFER
+                                    ? " differs at log index " + replica.getLogIndex()
+                                    : " was not compared")
+                            + ": " + replica.getMessage() + "\n");
+                }
+            }
+        }
+        return text.toString();
+    }
+
+    private static ObjectNode deepJson(List<Compared> compared) {
+        ObjectNode json = Json.object()
+                .put("partitions", compared.size())
+                .put("equal", with(compared, ComparisonResult.REPLICAS_EQUAL))
+                .put("different", with(compared, ComparisonResult.REPLICAS_DIFFER))
+                .put("not_compared", with(compared, ComparisonResult.NOT_COMPARED));
+        json.set(
+                "problems",
+                Json.array(compared.stream().filter(one -> !one.isEqual()).toList(), CheckCommand::json));
+        return json;
+    }
+
+    private static ObjectNode json(Compared one) {
+        return Json.object()
+                .put("table", one.table())
+                .put("partition", one.partition())
+                .setAll(Json.of(one.answer(), "result,log_index,replicas"));
+    }
+
+    private static long with(List<Compared> compared, ComparisonResult result) {
+        return compared.stream()
+                .filter(one -> one.answer().getResult() == result)
+                .count();
+    }
+}

@@ -1,0 +1,158 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.DescribeNodeRequest;
+import io.aitta.proto.v1.DrainNodeRequest;
+import io.aitta.proto.v1.Node;
+import io.aitta.proto.v1.RemoveNodeRequest;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that move all replicas off a node. */
+final class DrainCommands {
+    private DrainCommands() {}
+
+    private static int drain(
+            AdminCommand command, String node, Optional<String> replacement, AdminCommand.WaitMixin waiting) {
+        boolean wait = waiting.isGiven();
+        if (replacement.filter(node::equals).isPresent()) {
+            throw CommandFailed.badInput("node " + Values.quoted(node) + " cannot replace itself; name another node");
+        }
+        var request = DrainNodeRequest.newBuilder().setNode(node).setReplacement(replacement.orElse(""));
+        var answer = command.admin().drainNode(request.build());
+        if (wait) {
+            awaitEmpty(command, node, answer.getEpoch(), waiting.within());
+        }
+        String target = replacement.map(name -> " to node " + name).orElse("");
+        return command.changed("node " + node + (wait ? " is empty" : " is being drained" + target), answer);
+    }
+
+    /**
+     * Waits until a node that is being drained has no replicas left, and shows the progress.
+     *
+     * @param epoch the epoch in which the drain began; a node with an older topology does not know of it yet
+     */
+    private static void awaitEmpty(AdminCommand command, String node, long epoch, Optional<Duration> within) {
+        var progress = command.progress();
+        command.await(within, () -> missing(command, node, epoch, progress));
+    }
+
+    private static Optional<String> missing(AdminCommand command, String node, long epoch, MovesProgress progress) {
+        var answer = command.admin()
+                .describeNode(DescribeNodeRequest.newBuilder().setNode(node).build());
+        if (answer.getEpoch() < epoch) {
+            return Optional.of("the node that answered does not know of this change yet");
+        }
+        Node now = answer.getNode();
+        if (!now.getDraining()) {
+            throw CommandFailed.refused("node " + node + " is no longer being drained: the drain was cancelled");
+        }
+        int left = now.getPrimaries() + now.getSecondaries() + now.getLearners();
+        String stranded =
+                answer.getStrandedList().stream().map(why -> "; " + why).collect(Collectors.joining());
+        var moves = command.migrations("", true).toBuilder();
+        var ofNode = moves.getMigrationsList().stream()
+                .filter(migration -> migration.getFrom().equals(node))
+                .toList();
+        progress.update(
+                "node " + node + ": " + left + " replicas left" + stranded,
+                moves.clearMigrations().addAllMigrations(ofNode).build());
+        return left == 0 ? Optional.empty() : Optional.of(left + " replicas of node " + node + " are left" + stranded);
+    }
+
+    @Command(
+            name = "drain",
+            description = {
+                "Moves all replicas off a node, so that it can be stopped or removed.",
+                "Its primaries are transferred at once. Its replicas move to other nodes in the background, "
+                        + "without an effect on clients. It gets no new replicas until 'aitta node undrain'. The "
+                        + "command is refused if the other nodes cannot take all replicas.",
+                "A restart needs no drain: see docs/ORCHESTRATION.md."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = {
+                "  aitta node drain n2",
+                "  aitta node drain n2 --wait && aitta node remove n2",
+                "  aitta node drain n2 --replacement n5 --wait --within 2h"
+            })
+    static final class NodeDrainCommand extends AdminCommand.OfNode {
+        @Option(
+                names = "--replacement",
+                paramLabel = "NODE",
+                description = "The node that gets the replicas, as far as zones allow (default: all other nodes).")
+        private String replacement;
+
+        @Mixin
+        private WaitMixin waiting;
+
+        @Override
+        int execute() {
+            return drain(this, node, Optional.ofNullable(replacement), waiting);
+        }
+    }
+
+    @Command(
+            name = "replace",
+            description = {
+                "Moves all replicas from one node to another.",
+                "This is the same as 'aitta node drain OLD --replacement NEW'. OLD stays in the cluster, "
+                        + "without replicas, until it is removed."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = "  aitta node replace n2 n5 --wait && aitta node remove n2")
+    static final class NodeReplaceCommand extends AdminCommand {
+        @Parameters(index = "0", paramLabel = "OLD", description = "The node that loses its replicas.")
+        private String old;
+
+        @Parameters(
+                index = "1",
+                paramLabel = "NEW",
+                description = "The node that gets them. It must have joined the cluster.")
+        private String replacement;
+
+        @Mixin
+        private WaitMixin waiting;
+
+        @Override
+        int execute() {
+            return drain(this, old, Optional.of(replacement), waiting);
+        }
+    }
+
+    @Command(
+            name = "leave",
+            description = {
+                "Drains a node, waits, and removes it from the cluster.",
+                "This is the same as 'aitta node drain NODE --wait' and then 'aitta node remove NODE'. Stop "
+                        + "the process of the node afterwards. If the command is interrupted, the drain goes on: run "
+                        + "it again, or cancel the drain with 'aitta node undrain'."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = {"  aitta leave n2", "  aitta leave n2 --within 1h"})
+    static final class LeaveCommand extends AdminCommand.OfNode {
+        @Option(
+                names = "--within",
+                paramLabel = "TIME",
+                description =
+                        "The longest time to wait for the drain (default: no limit). After it, the exit code is 1 "
+                                + "and the drain goes on.")
+        private Duration within;
+
+        @Override
+        int execute() {
+            var drained = admin().drainNode(
+                            DrainNodeRequest.newBuilder().setNode(node).build());
+            awaitEmpty(this, node, drained.getEpoch(), Optional.ofNullable(within));
+            var answer = admin().removeNode(
+                            RemoveNodeRequest.newBuilder().setNode(node).build());
+            return answer("node " + node + " has left, epoch " + answer.getEpoch(), () -> Json.of(answer, "epoch"));
+        }
+    }
+}

@@ -1,0 +1,140 @@
+package io.aitta.cli.cluster;
+
+import static io.aitta.cli.text.Json.word;
+
+import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.text.ByteSizes;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Json;
+import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.GetInfoRequest;
+import io.aitta.proto.v1.GetInfoResponse;
+import io.aitta.proto.v1.NodeStatus;
+import io.aitta.proto.v1.TableStatus;
+import io.aitta.proto.v1.Traffic;
+import java.util.Locale;
+import java.util.function.Function;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Prints load, latency, capacity and replication. */
+@Command(
+        name = "info",
+        description = {
+            "Prints load, latency, capacity and replication, by table and by node.",
+            "Load and latency are those of the last 10 s. A request counts for the node that the client "
+                    + "sent it to. Failures do not include requests that were refused because of bad input. KEYS "
+                    + "READ/S and OPS/S are the work of a node's own replicas, whichever node got the request. A "
+                    + "lag is in log entries.",
+            "--table prints only one table, --node only one node."
+        },
+        footerHeading =
+                """
+        JSON: {"epoch","wall_time_millis","traffic":{"reads_per_second","writes_per_second",
+               "failures_per_second","read_p50_millis","read_p99_millis","write_p50_millis","write_p99_millis"},
+               "tables":[{"table","partitions","replicas_wanted","traffic":{..},"store_bytes",
+               "without_primary","under_replicated","replicas_down","max_lag"}],
+               "nodes":[{"node","state","answered","primaries","secondaries","learners","traffic":{..},
+               "keys_read_per_second","operations_per_second","store_bytes","journal_bytes","disk_bytes",
+               "disk_free_bytes","uptime_millis","replicas_down","max_lag","requests_in_flight",
+               "tables":[{"table","traffic":{..},"store_bytes"}]}]}; with --follow a line for each look
+        """,
+        footer = {"  aitta info", "  aitta info --follow", "  aitta -o json info | jq '.traffic.writes_per_second'"})
+final class InfoCommand extends AdminCommand {
+    @Option(names = "--node", paramLabel = "NODE", description = "Only this node.")
+    private String node;
+
+    @Mixin
+    private FollowMixin follow;
+
+    @Override
+    int execute() {
+        String table = namedTable().orElse("");
+        return follow.print(this, () -> {
+            var request = GetInfoRequest.newBuilder().setTable(table).setNode(node == null ? "" : node);
+            var info = admin().getInfo(request.build());
+            return shown(() -> text(info), () -> Json.of(info));
+        });
+    }
+
+    private static String text(GetInfoResponse info) {
+        String tables = new TextTable<TableStatus>()
+                .column("TABLE", TableStatus::getTable)
+                .column("READS/S", table -> rate(table.getTraffic().getReadsPerSecond()))
+                .column("P50 P99 MS", table -> readQuantiles(table.getTraffic()))
+                .column("WRITES/S", table -> rate(table.getTraffic().getWritesPerSecond()))
+                .column("P50 P99 MS", table -> writeQuantiles(table.getTraffic()))
+                .column("FAILED/S", table -> rate(table.getTraffic().getFailuresPerSecond()))
+                .column("SIZE", table -> ByteSizes.about(table.getStoreBytes()))
+                .column("PARTITIONS", TableStatus::getPartitions)
+                .column("MAX LAG", TableStatus::getMaxLag)
+                .column("TROUBLE", InfoCommand::trouble)
+                .of(info.getTablesList());
+        String nodes = new TextTable<NodeStatus>()
+                .column("NODE", NodeStatus::getNode)
+                .column("STATE", node -> word(node.getState()))
+                .column("READS/S", answered(node -> rate(node.getTraffic().getReadsPerSecond())))
+                .column("WRITES/S", answered(node -> rate(node.getTraffic().getWritesPerSecond())))
+                .column("FAILED/S", answered(node -> rate(node.getTraffic().getFailuresPerSecond())))
+                .column("KEYS READ/S", answered(node -> rate(node.getKeysReadPerSecond())))
+                .column("OPS/S", answered(node -> rate(node.getOperationsPerSecond())))
+                .column("STORE", answered(node -> ByteSizes.about(node.getStoreBytes())))
+                .column("BINLOGS", answered(node -> ByteSizes.about(node.getJournalBytes())))
+                .column("DISK FREE", answered(InfoCommand::diskFree))
+                .column("PRIMARIES", NodeStatus::getPrimaries)
+                .column("REPLICAS", node -> node.getPrimaries() + node.getSecondaries() + node.getLearners())
+                .column("MAX LAG", answered(NodeStatus::getMaxLag))
+                .column("UP FOR", answered(node -> Durations.upFor(node.getUptimeMillis())))
+                .of(info.getNodesList());
+        return summary(info) + "\n\n" + tables + "\n" + nodes;
+    }
+
+    /** Returns a cell that is empty if the node did not answer. */
+    private static Function<NodeStatus, Object> answered(Function<NodeStatus, Object> cell) {
+        return node -> node.getAnswered() ? cell.apply(node) : "";
+    }
+
+    private static String summary(GetInfoResponse info) {
+        Traffic all = info.getTraffic();
+        long answered =
+                info.getNodesList().stream().filter(NodeStatus::getAnswered).count();
+        return "epoch " + info.getEpoch() + ", " + answered + " of " + info.getNodesCount() + " nodes answered, "
+                + rate(all.getReadsPerSecond()) + " reads/s, " + rate(all.getWritesPerSecond()) + " writes/s, "
+                + rate(all.getFailuresPerSecond()) + " failed/s";
+    }
+
+    private static String diskFree(NodeStatus node) {
+        return ByteSizes.about(node.getDiskFreeBytes()) + " of " + ByteSizes.about(node.getDiskBytes());
+    }
+
+    private static String trouble(TableStatus table) {
+        var text = new StringBuilder();
+        add(text, table.getWithoutPrimary(), "without primary");
+        add(text, table.getUnderReplicated(), "with too few voters");
+        add(text, table.getReplicasDown(), "replicas down");
+        return text.toString();
+    }
+
+    private static void add(StringBuilder text, int count, String what) {
+        if (count > 0) {
+            text.append(text.isEmpty() ? "" : ", ").append(count).append(' ').append(what);
+        }
+    }
+
+    private static String rate(double perSecond) {
+        return String.format(Locale.ROOT, perSecond == 0 || perSecond >= 10 ? "%.0f" : "%.1f", perSecond);
+    }
+
+    private static String readQuantiles(Traffic traffic) {
+        return quantiles(traffic.getReadP50Millis(), traffic.getReadP99Millis());
+    }
+
+    private static String writeQuantiles(Traffic traffic) {
+        return quantiles(traffic.getWriteP50Millis(), traffic.getWriteP99Millis());
+    }
+
+    private static String quantiles(double median, double high) {
+        return high == 0 ? "" : String.format(Locale.ROOT, "%.1f %.1f", median, high);
+    }
+}

@@ -1,0 +1,81 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.Polling;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.ListMigrationsResponse;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Lists migrations. */
+@Command(
+        name = "migrations",
+        description = {
+            "Lists moves of replicas, with their progress.",
+            "The phases are waiting, copying, catching up, slowing down (catching up while writes are "
+                    + "throttled), handing over (the primary is transferred), leaving (the old replica is deleted) "
+                    + "and taking back (the move is being cancelled); at the end done, cancelled or failed. With "
+                    + "--table, only the moves of that table are listed."
+        },
+        footerHeading =
+                """
+        JSON: {"epoch","migrations":[{"id","table","partition","from","to","learner","cause":"repair"|
+               "ordered"|"fill"|"drain"|"excess"|"zone"|"balance","phase":"waiting"|"copying"|
+               "catching_up"|"slowing_down"|"handing_over"|"leaving"|"taking_back"|"done"|"cancelled"|
+               "failed","percent","lag","copied_bytes","copy_bytes","message","begun_millis",
+               "ended_millis"}],"planned","balancing_paused"}; from is "" if a replica is added, to if one
+               is removed; with --follow such a line whenever something has changed
+        """,
+        footer = {
+            "  aitta migrations",
+            "  aitta migrations --all",
+            "  aitta migrations --follow --until-done",
+            "  aitta -o json migrations | jq '.migrations | length'"
+        })
+final class MigrationsCommand extends AdminCommand {
+    @Option(names = "--all", description = "Also list moves that have ended, at most the last 100.")
+    private boolean all;
+
+    @Mixin
+    private FollowMixin follow;
+
+    @Option(names = "--until-done", description = "With --follow: end when no move is running or planned.")
+    private boolean untilDone;
+
+    @Override
+    int execute() {
+        if (untilDone && !follow.isGiven()) {
+            throw CommandFailed.badInput("--until-done goes with --follow");
+        }
+        String table = namedTable().orElse("");
+        if (follow.isGiven()) {
+            var progress = new MovesProgress(io().out(), io().terminal());
+            Polling.until(Optional.empty(), () -> missing(table, progress));
+            return ExitStatus.DONE;
+        }
+        var answer = migrations(table, all);
+        return print(() -> text(answer), () -> Json.of(answer));
+    }
+
+    private static String text(ListMigrationsResponse answer) {
+        var ended = MovesReport.ended(answer);
+        var underWay = MovesReport.underWay(answer);
+        return (ended.isEmpty() ? "" : MovesReport.results(ended) + "\n")
+                + (underWay.isEmpty() ? "" : MovesReport.progress(underWay))
+                + MovesReport.summary(answer) + "\n";
+    }
+
+    private Optional<String> missing(String table, MovesProgress progress) {
+        var answer = migrations(table, !json() || all);
+        if (!json()) {
+            progress.update(MovesReport.summary(answer), answer);
+        } else {
+            follow.show(this, Json.of(answer) + "\n");
+        }
+        return untilDone && MovesReport.isQuiet(answer) ? Optional.empty() : Optional.of(MovesReport.summary(answer));
+    }
+}

@@ -1,0 +1,285 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.AddReplicaRequest;
+import io.aitta.proto.v1.CancelMigrationRequest;
+import io.aitta.proto.v1.MigrateRequest;
+import io.aitta.proto.v1.MigrateResponse;
+import io.aitta.proto.v1.Migration;
+import io.aitta.proto.v1.MigrationPhase;
+import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.TransferPrimaryRequest;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+
+/** The commands that move one replica, or the role of the primary. */
+final class MoveCommands {
+    private MoveCommands() {}
+
+    /** The base of all commands that start one migration. */
+    abstract static class OneMove extends AdminCommand {
+        @Mixin
+        EpochMixin epoch;
+
+        @Mixin
+        private WaitMixin waiting;
+
+        /** The migration in its final state; null until it has ended. */
+        private Migration over;
+
+        abstract MigrateResponse begin();
+
+        @Override
+        int execute() {
+            boolean wait = waiting.isGiven();
+            epoch.expected();
+            MigrateResponse answer = begin();
+            Migration move = answer.getMigration();
+            if (wait) {
+                var progress = progress();
+                await(waiting.within(), () -> missing(move, answer.getEpoch(), progress));
+                if (over.getPhase() != MigrationPhase.DONE) {
+                    throw CommandFailed.refused(MovesReport.line(over));
+                }
+            }
+            String what = MovesReport.partition(move) + " " + MovesReport.move(move);
+            return answer(
+                    wait
+                            ? MovesReport.line(over)
+                            : "move " + move.getId() + " begun: " + what + ", epoch " + answer.getEpoch(),
+                    answer.toBuilder().setMigration(wait ? over : move).build());
+        }
+
+        final MigrateResponse addReplica(String table, int partition, String node, boolean learner) {
+            var request = AddReplicaRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(Numbers.partition(partition))
+                    .setNode(node)
+                    .setLearner(learner);
+            epoch.expected().ifPresent(request::setExpectedEpoch);
+            return admin().addReplica(request.build());
+        }
+
+        final MigrateResponse removeReplica(String table, int partition, String node) {
+            var request = RemoveReplicaRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(Numbers.partition(partition))
+                    .setNode(node);
+            epoch.expected().ifPresent(request::setExpectedEpoch);
+            return admin().removeReplica(request.build());
+        }
+
+        private Optional<String> missing(Migration move, long epoch, MovesProgress progress) {
+            var moves = migrations(move.getTable(), true);
+            if (moves.getEpoch() < epoch) {
+                return Optional.of("the node that answered does not know of this change yet");
+            }
+            Migration now = moves.getMigrationsList().stream()
+                    .filter(one -> one.getId() == move.getId())
+                    .findFirst()
+                    .orElseThrow(() -> new CommandFailed(
+                            ExitStatus.OUTCOME_UNKNOWN,
+                            "move " + move.getId() + " has ended, but its result is no longer stored; "
+                                    + "'aitta partition describe " + move.getTable() + " " + move.getPartition()
+                                    + "' shows the present replicas"));
+            if (MovesReport.isOver(now)) {
+                over = now;
+                return Optional.empty();
+            }
+            progress.update(
+                    "waiting for move " + move.getId(),
+                    moves.toBuilder().clearMigrations().addMigrations(now).build());
+            return Optional.of(MovesReport.line(now));
+        }
+    }
+
+    /** The base of the commands that add or remove a replica of one partition. */
+    abstract static class OneReplica extends OneMove {
+        @Parameters(index = "0", paramLabel = "TABLE", description = "The table.")
+        String table;
+
+        @Parameters(index = "1", paramLabel = "PARTITION", description = "The number of the partition, from 0.")
+        int partition;
+    }
+
+    /** The base of {@code migrate} and {@code move}, which do the same. */
+    abstract static class Migrating extends OneMove {
+        // Optional for picocli, which would otherwise require them for 'migrate cancel' too.
+        @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
+        private String table;
+
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "PARTITION",
+                description = "The number of the partition, from 0.")
+        private Integer partition;
+
+        @Parameters(index = "2", arity = "0..1", paramLabel = "FROM", description = "The node that loses the replica.")
+        private String from;
+
+        @Parameters(index = "3", arity = "0..1", paramLabel = "TO", description = "The node that gets the replica.")
+        private String to;
+
+        @Override
+        final MigrateResponse begin() {
+            if (to == null) {
+                String missing =
+                        table == null ? "TABLE" : partition == null ? "PARTITION" : from == null ? "FROM" : "TO";
+                throw new ParameterException(
+                        spec.commandLine(),
+                        "Missing " + missing + "; the arguments are TABLE PARTITION FROM TO; see '"
+                                + spec.qualifiedName() + " --help'");
+            }
+            var request = MigrateRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(Numbers.partition(partition))
+                    .setFrom(from)
+                    .setTo(to);
+            epoch.expected().ifPresent(request::setExpectedEpoch);
+            return admin().migrate(request.build());
+        }
+    }
+
+    @Command(
+            name = "migrate",
+            customSynopsis = {
+                "aitta migrate [--if-epoch=E] [--wait [--within=TIME]] TABLE PARTITION FROM TO",
+                "  or:  aitta migrate cancel ID"
+            },
+            description = {
+                "Moves a replica of a partition from one node to another.",
+                "TO gets a full copy as a learner and catches up with the primary. Writes are throttled for "
+                        + "the last part of this (SLOWDOWN). Then it gets a vote, and becomes primary if FROM was "
+                        + "(STUCK: requests wait for some milliseconds). At last the replica on FROM is deleted. "
+                        + "Clients get no errors, and any node may fail at any step.",
+                "Automatic balancing does not undo this; 'aitta rebalance' can. If the table is named "
+                        + "'cancel', put '--' before it."
+            },
+            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
+            footer = {
+                "  aitta migrate users 3 n1 n4",
+                "  aitta migrate users 3 n1 n4 --wait --within 10m",
+                "  aitta migrate cancel 17"
+            },
+            subcommands = MigrateCommand.CancelCommand.class)
+    static final class MigrateCommand extends Migrating {
+        @Command(
+                name = "cancel",
+                description = {
+                    "Cancels a move: the new replica is deleted and the old one stays.",
+                    "This works for all moves. Moves for balancing or a drain start again, unless you pause "
+                            + "balancing or undrain the node. The command is refused with MOVE_NOT_CANCELLABLE if the move "
+                            + "has ended or is almost complete. If there is no such move, the exit code is 1."
+                },
+                footerHeading = "JSON: {\"epoch\"}",
+                footer = "  aitta migrate cancel 17")
+        static final class CancelCommand extends AdminCommand {
+            @Parameters(paramLabel = "ID", description = "The id of the move, as 'aitta migrations' prints it.")
+            private long id;
+
+            @Override
+            int execute() {
+                var request = CancelMigrationRequest.newBuilder().setId(id);
+                return changed("move " + id + " is being cancelled", admin().cancelMigration(request.build()));
+            }
+        }
+    }
+
+    @Command(
+            name = "move",
+            customSynopsis = "aitta move [--if-epoch=E] [--wait [--within=TIME]] TABLE PARTITION FROM TO",
+            description = {
+                "Moves a replica of a partition from one node to another.",
+                "This is the same as 'aitta migrate', whose help explains it."
+            },
+            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
+            footer = "  aitta move users 3 n1 n4 --wait")
+    static final class MoveCommand extends Migrating {}
+
+    @Command(
+            name = "add-replica",
+            description = {
+                "Adds a replica to a partition.",
+                "The partition keeps this number of replicas until 'aitta table set-replicas'. The copy is "
+                        + "made in the background."
+            },
+            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
+            footer = {"  aitta add-replica users 3 n4 --wait", "  aitta add-replica users 3 n5 --learner"})
+    static final class AddReplicaCommand extends OneReplica {
+        @Parameters(index = "2", paramLabel = "NODE", description = "The node that gets the replica.")
+        private String node;
+
+        @Option(
+                names = "--learner",
+                description = "Add a learner: an asynchronous replica without a vote, for EVENTUAL and SESSION reads.")
+        private boolean learner;
+
+        @Override
+        MigrateResponse begin() {
+            return addReplica(table, partition, node, learner);
+        }
+    }
+
+    @Command(
+            name = "remove-replica",
+            description = {
+                "Removes a replica from a partition, with its data.",
+                "The partition keeps this number of replicas until 'aitta table set-replicas'. If the "
+                        + "replica is the primary, another one takes over first. The command is refused with "
+                        + "QUORUM_AT_RISK if the partition would depend on a node that is down."
+            },
+            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
+            footer = "  aitta remove-replica users 3 n4 --wait")
+    static final class RemoveReplicaCommand extends OneReplica {
+        @Parameters(index = "2", paramLabel = "NODE", description = "The node that loses the replica.")
+        private String node;
+
+        @Override
+        MigrateResponse begin() {
+            return removeReplica(table, partition, node);
+        }
+    }
+
+    @Command(
+            name = "transfer-primary",
+            description = {
+                "Makes the replica on a node the primary of its partition.",
+                "Requests wait for some milliseconds. From then on this replica is preferred: it becomes "
+                        + "primary again after a failover. If the transfer takes longer than --timeout, the exit code "
+                        + "is 1 and the transfer goes on."
+            },
+            footerHeading = "JSON: {\"epoch\",\"done\"}",
+            footer = "  aitta transfer-primary users 3 n2")
+    static final class TransferPrimaryCommand extends AdminCommand.OfPartition {
+        @Parameters(
+                index = "2",
+                paramLabel = "NODE",
+                description = "The node. It must have a replica that is not a learner.")
+        private String node;
+
+        @Override
+        int execute() {
+            var request = TransferPrimaryRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(Numbers.partition(partition))
+                    .setNode(node);
+            var answer = admin().transferPrimary(request.build());
+            if (answer.getDone()) {
+                String what = "node " + node + " is primary of " + table + "/" + partition;
+                return answer(what + ", epoch " + answer.getEpoch(), answer);
+            }
+            print(() -> "", () -> Json.of(answer));
+            throw CommandFailed.notFound("not done within " + Durations.shown(common().timeout())
+                    + ", but it goes on; 'aitta partition describe " + table + " " + partition + "' shows when it is");
+        }
+    }
+}

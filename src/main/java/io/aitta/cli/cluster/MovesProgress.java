@@ -1,0 +1,87 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.text.Painting;
+import io.aitta.proto.v1.ListMigrationsResponse;
+import io.aitta.proto.v1.Migration;
+import java.io.PrintStream;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Shows the progress of migrations. On a terminal, the running migrations are a block of lines that is updated in place. When a
+ * migration ends, a line about it is added above the block. Without a terminal, every change is a new line. Not thread-safe.
+ */
+final class MovesProgress {
+    private static final int MAX_ROWS = 16;
+
+    private final PrintStream to;
+    private final boolean terminal;
+    /** The last printed line of each running migration. */
+    private final Map<Long, String> printed = new HashMap<>();
+
+    /** The migrations that are known to have ended. Null before the first answer. */
+    private Set<Long> ended;
+
+    private String headline = "";
+    private int painted;
+
+    MovesProgress(PrintStream to, boolean terminal) {
+        this.to = to;
+        this.terminal = terminal;
+    }
+
+    /**
+     * Shows the current state.
+     *
+     * @param now a summary in one line
+     * @param answer the migrations, including those that have ended
+     */
+    void update(String now, ListMigrationsResponse answer) {
+        List<Migration> over = newlyEnded(answer);
+        List<Migration> underWay = MovesReport.underWay(answer);
+        if (terminal) {
+            repaint(now, over, underWay);
+        } else {
+            over.forEach(migration -> to.println(MovesReport.line(migration)));
+            underWay.forEach(this::printIfNew);
+            if (!now.equals(headline)) {
+                headline = now;
+                to.println(now);
+            }
+        }
+        to.flush();
+    }
+
+    private List<Migration> newlyEnded(ListMigrationsResponse answer) {
+        List<Migration> over = MovesReport.ended(answer);
+        boolean first = ended == null;
+        ended = first ? new HashSet<>() : ended;
+        return over.stream()
+                .filter(migration -> ended.add(migration.getId()) && !first)
+                .toList();
+    }
+
+    private void printIfNew(Migration migration) {
+        String state = MovesReport.phase(migration) + migration.getPercent() / 10 + migration.getMessage();
+        if (!state.equals(printed.put(migration.getId(), state))) {
+            to.println(MovesReport.line(migration));
+        }
+    }
+
+    private void repaint(String now, List<Migration> over, List<Migration> underWay) {
+        var text = new StringBuilder();
+        over.forEach(migration -> text.append(MovesReport.line(migration)).append('\n'));
+        var block = new StringBuilder(now).append('\n');
+        if (!underWay.isEmpty()) {
+            block.append(MovesReport.progress(underWay.subList(0, Math.min(MAX_ROWS, underWay.size()))));
+        }
+        if (underWay.size() > MAX_ROWS) {
+            block.append("and ").append(underWay.size() - MAX_ROWS).append(" more\n");
+        }
+        to.print(Painting.over(painted, text.append(block).toString()));
+        painted = Painting.lines(block.toString());
+    }
+}

@@ -1,0 +1,166 @@
+package io.aitta.cli.cluster;
+
+import static io.aitta.cli.text.Json.word;
+
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.ByteSizes;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Painting;
+import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.ListMigrationsResponse;
+import io.aitta.proto.v1.Migration;
+import io.aitta.proto.v1.PlannedMove;
+import io.aitta.proto.v1.RebalanceResponse;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+
+/** Migrations as text tables. */
+final class MovesReport {
+    private static final int BAR = 16;
+    private static final DateTimeFormatter WHEN =
+            DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT).withZone(ZoneOffset.UTC);
+
+    private MovesReport() {}
+
+    static boolean isOver(Migration migration) {
+        return switch (migration.getPhase()) {
+            case DONE, CANCELLED, FAILED -> true;
+            default -> false;
+        };
+    }
+
+    static List<Migration> underWay(ListMigrationsResponse answer) {
+        return answer.getMigrationsList().stream().filter(m -> !isOver(m)).toList();
+    }
+
+    static List<Migration> ended(ListMigrationsResponse answer) {
+        return answer.getMigrationsList().stream().filter(MovesReport::isOver).toList();
+    }
+
+    /** Returns whether no migration is running or waiting. False if the orchestrator did not answer. */
+    static boolean isQuiet(ListMigrationsResponse answer) {
+        return underWay(answer).isEmpty() && answer.hasPlanned() && answer.getPlanned() == 0;
+    }
+
+    /** Returns the number of migrations, in one line. */
+    static String summary(ListMigrationsResponse answer) {
+        int underWay = underWay(answer).size();
+        return (underWay == 0 ? "nothing is being moved" : Values.counted(underWay, "move") + " under way")
+                + (answer.getPlanned() > 0 ? ", " + answer.getPlanned() + " more planned" : "")
+                + (answer.hasPlanned() ? "" : ", and planned moves are unknown")
+                + (answer.getBalancingPaused() ? "; balancing is paused" : "");
+    }
+
+    /** Returns the table of running migrations, with their progress. */
+    static String progress(List<Migration> migrations) {
+        return described()
+                        .column("PHASE", MovesReport::phase)
+                        .column("DONE", MovesReport::bar)
+                        .column("LAG", Migration::getLag)
+                        .column("COPIED", MovesReport::copied)
+                        .of(migrations)
+                + messages(migrations);
+    }
+
+    /** Returns the table of migrations that have ended. */
+    static String results(List<Migration> migrations) {
+        return described()
+                        .column("RESULT", MovesReport::phase)
+                        .column("BEGUN (UTC)", migration -> when(migration.getBegunMillis()))
+                        .column("TOOK", MovesReport::took)
+                        .of(migrations)
+                + messages(migrations);
+    }
+
+    private static TextTable<Migration> described() {
+        return new TextTable<Migration>()
+                .column("ID", Migration::getId)
+                .column("PARTITION", MovesReport::partition)
+                .column("MOVE", MovesReport::move)
+                .column("CAUSE", migration -> word(migration.getCause()));
+    }
+
+    private static String messages(List<Migration> migrations) {
+        return migrations.stream()
+                .filter(migration -> !migration.getMessage().isEmpty())
+                .map(migration -> migration.getId() + ": " + migration.getMessage() + "\n")
+                .collect(Collectors.joining());
+    }
+
+    /** Returns the current state of one migration in one line. */
+    static String line(Migration migration) {
+        var line = new StringBuilder("move " + migration.getId() + ": " + partition(migration) + " " + move(migration)
+                + " (" + word(migration.getCause()) + ") " + phase(migration));
+        if (isOver(migration)) {
+            line.append(" after ").append(took(migration));
+        } else {
+            line.append(", ").append(migration.getPercent()).append(" %");
+            if (migration.getLag() > 0) {
+                line.append(", lag ").append(migration.getLag());
+            }
+            if (migration.getCopyBytes() > 0) {
+                line.append(", ").append(copied(migration));
+            }
+        }
+        return migration.getMessage().isEmpty()
+                ? line.toString()
+                : line.append(": ").append(migration.getMessage()).toString();
+    }
+
+    static String partition(Migration migration) {
+        return migration.getTable() + "/" + migration.getPartition();
+    }
+
+    static String move(Migration migration) {
+        return move(migration.getFrom(), migration.getTo(), migration.getLearner());
+    }
+
+    /** Returns the change of replicas, such as {@code n1 -> n4}, {@code +n4} or {@code -n1}. */
+    private static String move(String from, String to, boolean learner) {
+        String target = to + (learner && !to.isEmpty() ? " (learner)" : "");
+        if (from.isEmpty()) {
+            return "+" + target;
+        }
+        return to.isEmpty() ? "-" + from : from + " -> " + target;
+    }
+
+    static String phase(Migration migration) {
+        return word(migration.getPhase()).replace('_', ' ');
+    }
+
+    private static String bar(Migration migration) {
+        return Painting.bar(migration.getPercent(), BAR);
+    }
+
+    private static String copied(Migration migration) {
+        return migration.getCopyBytes() == 0
+                ? ""
+                : ByteSizes.about(migration.getCopiedBytes()) + " of " + ByteSizes.about(migration.getCopyBytes());
+    }
+
+    static String when(long millis) {
+        return WHEN.format(Instant.ofEpochMilli(millis));
+    }
+
+    private static String took(Migration migration) {
+        long millis = Math.max(0, migration.getEndedMillis() - migration.getBegunMillis());
+        // Times of ten seconds or more are shown without milliseconds.
+        return Durations.shown(Duration.ofMillis(millis < 10_000 ? millis : millis / 1_000 * 1_000));
+    }
+
+    /** Returns the table of planned moves; empty if there are none. */
+    static String plan(RebalanceResponse plan) {
+        return plan.getMovesCount() == 0
+                ? ""
+                : new TextTable<PlannedMove>()
+                        .column("PARTITION", move -> move.getTable() + "/" + move.getPartition())
+                        .column("MOVE", move -> move(move.getFrom(), move.getTo(), move.getLearner()))
+                        .column("CAUSE", move -> word(move.getCause()))
+                        .of(plan.getMovesList());
+    }
+}

@@ -1,0 +1,160 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.DescribeNodeRequest;
+import io.aitta.proto.v1.DescribeNodeResponse;
+import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.proto.v1.Migration;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.SetNodeWeightRequest;
+import io.aitta.proto.v1.SetNodeZoneRequest;
+import io.aitta.proto.v1.UndrainNodeRequest;
+import java.util.List;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Groups the commands about nodes. */
+@Command(
+        name = "node",
+        description = "Shows, drains, replaces and removes nodes.",
+        subcommands = {
+            NodeCommand.ListCommand.class,
+            NodeCommand.DescribeCommand.class,
+            DrainCommands.NodeDrainCommand.class,
+            NodeCommand.UndrainCommand.class,
+            DrainCommands.NodeReplaceCommand.class,
+            NodeRemoveCommand.class,
+            NodeCommand.SetWeightCommand.class,
+            NodeCommand.SetZoneCommand.class
+        })
+final class NodeCommand extends CommandGroup {
+    @Command(
+            name = "list",
+            description = {
+                "Lists all nodes with their state, zone and number of replicas.",
+                "The states are joining (not registered yet), up, unreachable, draining (up, and its "
+                        + "replicas are moving to other nodes), down and removed. Text output shortens long host "
+                        + "names, JSON does not.",
+                "'aitta info' and 'aitta node describe' print the load."
+            },
+            footerHeading =
+                    """
+            JSON: {"epoch","nodes":[{"id","state":"up"|"unreachable"|"down"|"joining"|"draining"|
+                   "removed","zone","weight","grpc_endpoint","cluster_endpoint","http_endpoint",
+                   "primaries","secondaries","learners","draining","lost","replaced_by"}]}
+            """,
+            footer = {
+                "  aitta node list",
+                "  aitta node list --follow",
+                "  aitta -o json node list | jq -r '.nodes[] | select(.state == \"up\") | .id'"
+            })
+    static final class ListCommand extends CliCommand {
+        @Mixin
+        private FollowMixin follow;
+
+        @Override
+        public Integer call() {
+            return follow.print(this, () -> {
+                var answer = admin().listNodes(ListNodesRequest.getDefaultInstance());
+                return shown(() -> TopologyReport.nodes(answer.getNodesList()), () -> Json.of(answer));
+            });
+        }
+    }
+
+    @Command(
+            name = "describe",
+            description = {
+                "Prints the state, load, replicas and moves of a node.",
+                "The node itself reports the load, of the last 10 s, and the state of its replicas."
+            },
+            footerHeading =
+                    """
+            JSON: {"epoch","node":{..,"load":{"store_bytes","journal_bytes","writes_per_second",
+                   "reads_per_second","uptime_millis"}|null},"partitions":[..],"migrations":[..],
+                   "stranded":[..]}, as in 'node list', 'partition list --live' and 'migrations'; stranded:
+                   sentences on what a draining node cannot give away
+            """,
+            footer = "  aitta node describe n2")
+    static final class DescribeCommand extends AdminCommand.OfNode {
+        @Override
+        int execute() {
+            DescribeNodeResponse answer = admin().describeNode(
+                            DescribeNodeRequest.newBuilder().setNode(node).build());
+            List<Partition> partitions = answer.getPartitionsList();
+            List<Migration> moves = answer.getMigrationsList();
+            return print(
+                    () -> TopologyReport.node(answer.getNode())
+                            + answer.getStrandedList().stream()
+                                    .map(why -> why + "\n")
+                                    .collect(Collectors.joining())
+                            + (partitions.isEmpty() ? "" : "\n" + TopologyReport.held(node, partitions))
+                            + (moves.isEmpty() ? "" : "\n" + MovesReport.progress(moves)),
+                    () -> Json.of(answer));
+        }
+    }
+
+    @Command(
+            name = "undrain",
+            description = {
+                "Lets a drained node have replicas again.",
+                "Running moves are completed. Replicas come back only when the cluster is rebalanced."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = "  aitta node undrain n2")
+    static final class UndrainCommand extends AdminCommand.OfNode {
+        @Override
+        int execute() {
+            var request = UndrainNodeRequest.newBuilder().setNode(node);
+            return changed("node " + node + " can have replicas again", admin().undrainNode(request.build()));
+        }
+    }
+
+    @Command(
+            name = "set-weight",
+            description = {
+                "Sets a node's share of replicas.",
+                "A node with weight 2 gets twice as many replicas as one with weight 1. A node with weight 0 "
+                        + "gets none, and loses those that it has. This overrides the node's own configuration, also "
+                        + "after a restart. Replicas move in the background."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = {"  aitta node set-weight n2 2", "  aitta node set-weight n3 0"})
+    static final class SetWeightCommand extends AdminCommand.OfNode {
+        @Parameters(index = "1", paramLabel = "WEIGHT", description = "0 to 10000.")
+        private int weight;
+
+        @Override
+        int execute() {
+            Numbers.checkWithin("WEIGHT", weight, 0, 10_000);
+            var request = SetNodeWeightRequest.newBuilder().setNode(node).setWeight(weight);
+            return changed("node " + node + " has weight " + weight, admin().setNodeWeight(request.build()));
+        }
+    }
+
+    @Command(
+            name = "set-zone",
+            description = {
+                "Sets the zone of a node.",
+                "Nodes that can fail together, such as those of a rack or data centre, belong in one zone. "
+                        + "The replicas of a partition are spread over zones, and move in the background if necessary. "
+                        + "This overrides the node's own configuration, also after a restart."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = "  aitta node set-zone n2 west")
+    static final class SetZoneCommand extends AdminCommand.OfNode {
+        @Parameters(index = "1", paramLabel = "ZONE", description = "1 to 64 letters, digits, '-', '_' and '.'.")
+        private String zone;
+
+        @Override
+        int execute() {
+            var request = SetNodeZoneRequest.newBuilder().setNode(node).setZone(zone);
+            return changed("node " + node + " is in zone " + zone, admin().setNodeZone(request.build()));
+        }
+    }
+}

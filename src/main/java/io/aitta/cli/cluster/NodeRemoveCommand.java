@@ -1,0 +1,107 @@
+package io.aitta.cli.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.PartitionName;
+import io.aitta.proto.v1.RemoveNodeRequest;
+import io.aitta.proto.v1.RemoveNodeResponse;
+import java.util.List;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Removes a node from the cluster. */
+@Command(
+        name = "remove",
+        description = {
+            "Removes a node from the cluster for good.",
+            "A node that has replicas is refused with NODE_NOT_EMPTY: drain it first. If the node is "
+                    + "lost for good, use --force: its replicas are replaced with copies of the others. The "
+                    + "command first shows which data would be lost or without a majority, and asks for a "
+                    + "confirmation. A removed node cannot come back with its old data directory."
+        },
+        footerHeading =
+                """
+        JSON: {"epoch","done","replicas_to_replace","without_majority":[{"table","partition"}],
+               "lost":[{"table","partition"}]}; done is false with --dry-run
+        """,
+        footer = {
+            "  aitta node drain n2 --wait && aitta node remove n2",
+            "  aitta node remove n2 --force --dry-run",
+            "  aitta node remove n2 --force --yes"
+        })
+final class NodeRemoveCommand extends AdminCommand.OfNode {
+    private static final int MAX_NAMED = 20;
+
+    @Option(names = "--force", description = "The node is down and lost for good, with its data.")
+    private boolean force;
+
+    @Option(names = "--yes", description = "With --force: do not ask.")
+    private boolean yes;
+
+    @Option(names = "--dry-run", description = "Show the consequences and change nothing.")
+    private boolean dryRun;
+
+    @Override
+    int execute() {
+        if (yes && !force) {
+            throw CommandFailed.badInput("--yes goes with --force; without it nothing is asked");
+        }
+        if (dryRun) {
+            var plan = remove(force, true);
+            return answer(
+                    "node " + node + (force ? " would be given up" : " can be removed") + sum(plan),
+                    () -> json(plan, false));
+        }
+        if (!force) {
+            var answer = remove(false, false);
+            return answer("node " + node + " is removed, epoch " + answer.getEpoch(), () -> json(answer, true));
+        }
+        if (!yes) {
+            var plan = remove(true, true);
+            complain("node " + node + " would be given up for good" + sum(plan));
+            confirm("This cannot be undone.", node, "--yes");
+        }
+        var answer = remove(true, false);
+        return answer(
+                "node " + node + " is given up, epoch " + answer.getEpoch() + sum(answer), () -> json(answer, true));
+    }
+
+    private RemoveNodeResponse remove(boolean force, boolean dryRun) {
+        var request =
+                RemoveNodeRequest.newBuilder().setNode(node).setForce(force).setDryRun(dryRun);
+        return admin().removeNode(request.build());
+    }
+
+    private static String sum(RemoveNodeResponse answer) {
+        var text = new StringBuilder();
+        if (answer.getReplicasToReplace() > 0) {
+            text.append("; ").append(answer.getReplicasToReplace()).append(" replicas will be copied to other nodes");
+        }
+        name(text, "WITHOUT A MAJORITY", answer.getWithoutMajorityList());
+        name(text, "LOST, with all their data", answer.getLostList());
+        return text.toString();
+    }
+
+    private static void name(StringBuilder text, String what, List<PartitionName> partitions) {
+        if (!partitions.isEmpty()) {
+            text.append("; ")
+                    .append(what)
+                    .append(": ")
+                    .append(partitions.stream()
+                            .limit(MAX_NAMED)
+                            .map(partition -> partition.getTable() + "/" + partition.getPartition())
+                            .collect(Collectors.joining(", ")));
+            if (partitions.size() > MAX_NAMED) {
+                text.append(" and ").append(partitions.size() - MAX_NAMED).append(" more");
+            }
+        }
+    }
+
+    private static ObjectNode json(RemoveNodeResponse answer, boolean done) {
+        return Json.of(answer, "epoch")
+                .put("done", done)
+                .setAll(Json.of(answer, "replicas_to_replace,without_majority,lost"));
+    }
+}

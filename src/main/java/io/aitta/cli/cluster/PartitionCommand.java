@@ -1,0 +1,178 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.DescribePartitionResponse;
+import io.aitta.proto.v1.ListPartitionsRequest;
+import io.aitta.proto.v1.ListPartitionsResponse;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.RecoverPartitionRequest;
+import java.util.List;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Groups the commands about partitions. */
+@Command(
+        name = "partition",
+        description = "Shows partitions, and recovers those that have lost their majority.",
+        subcommands = {
+            PartitionCommand.ListCommand.class,
+            PartitionCommand.DescribeCommand.class,
+            PartitionCommand.RecoverCommand.class
+        })
+final class PartitionCommand extends CommandGroup {
+    @Command(
+            name = "list",
+            description = {
+                "Lists the partitions of one table or of all, with the nodes and roles of their replicas.",
+                "--live asks the nodes for the present state. A partition is active, slowdown (writes are "
+                        + "throttled while a replica catches up), stuck (the primary is being transferred) or no "
+                        + "primary. LOG INDEX is the last one of the primary. Other replicas are shown with their lag "
+                        + "in log entries, such as 'n3 -12', or as silent (the node did not answer), failed, copying "
+                        + "or restored (its disk was reset to an older state). Learners are in brackets."
+            },
+            footerHeading =
+                    """
+            JSON: {"epoch","partitions":[{"table","partition","term",
+                   "replicas":[{"node","role":"primary"|"secondary"|"learner"}],
+                   "replicas_wanted","migration"}]}, migration 0: none; with --live also
+                   "state":"active"|"slowdown"|"stuck"|"no_primary" and for each replica
+                   "known","term","log_index","applied_index","lag","failed","copying","put_back"
+            """,
+            footer = {
+                "  aitta partition list",
+                "  aitta partition list users --live",
+                "  aitta partition list --live --follow"
+            })
+    static final class ListCommand extends AdminCommand {
+        @Parameters(
+                arity = "0..1",
+                paramLabel = "TABLE",
+                description = "Only the partitions of this table; the same as --table.")
+        private String name;
+
+        @Option(names = "--live", description = "Show the present state of each replica, for at most 4096 partitions.")
+        private boolean live;
+
+        @Mixin
+        private FollowMixin follow;
+
+        @Override
+        int execute() {
+            Optional<String> option = namedTable();
+            if (name != null && option.filter(table -> !table.equals(name)).isPresent()) {
+                throw CommandFailed.badInput("give the table once, either as " + Values.quoted(name) + " or as --table "
+                        + Values.quoted(option.get()));
+            }
+            String table = name == null ? option.orElse("") : name;
+            return follow.print(this, () -> list(table));
+        }
+
+        private String list(String table) {
+            var request = ListPartitionsRequest.newBuilder().setTable(table).setLive(live);
+            ListPartitionsResponse answer = admin().listPartitions(request.build());
+            List<Partition> partitions = answer.getPartitionsList();
+            return shown(
+                    () -> live ? TopologyReport.livePartitions(partitions) : TopologyReport.partitions(partitions),
+                    () -> Json.of(answer));
+        }
+    }
+
+    @Command(
+            name = "describe",
+            description = {
+                "Prints the present state of a partition, its replicas and its running move.",
+                "The first replicas are preferred as primary."
+            },
+            footerHeading =
+                    """
+            JSON: {"epoch","partition":{..},"migration":{..}|null}, as in 'partition list --live' and
+                  'migrations'
+            """,
+            footer = {
+                "  aitta partition describe users 3",
+                "  aitta -o json partition describe users 3 | jq -r .partition.state"
+            })
+    static final class DescribeCommand extends AdminCommand.OfPartition {
+        @Override
+        int execute() {
+            return describe(this, describePartition(table, partition));
+        }
+    }
+
+    static int describe(CliCommand command, DescribePartitionResponse answer) {
+        return command.print(() -> text(answer), () -> Json.of(answer));
+    }
+
+    static String text(DescribePartitionResponse answer) {
+        Partition partition = answer.getPartition();
+        return partition.getTable() + "/" + partition.getPartition() + ": " + TopologyReport.state(partition)
+                + ", term "
+                + partition.getTerm() + ", " + partition.getReplicasWanted() + " voters wanted, epoch "
+                + answer.getEpoch() + "\n\n" + TopologyReport.replicas(partition)
+                + (answer.hasMigration() ? "\n" + MovesReport.progress(List.of(answer.getMigration())) : "");
+    }
+
+    @Command(
+            name = "recover",
+            description = {
+                "Recovers a partition from the surviving replicas after its majority is lost for good.",
+                "UNSAFE: writes that only the lost replicas had are lost forever, even if they were "
+                        + "acknowledged. If one of these nodes may come back with its disk, wait for it: a majority is "
+                        + "enough, and EVENTUAL reads still work. Lost replicas that come back later are deleted.",
+                "The command shows the replicas and asks for two confirmations. 'aitta query --diff' shows "
+                        + "the recovery later. It is refused with RECOVERY_NOT_NEEDED if there is a majority."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = {
+                "  aitta partition recover users 3 --unsafe",
+                "  aitta partition recover users 3 --unsafe --survivor n2 --yes-i-accept-loss"
+            })
+    static final class RecoverCommand extends AdminCommand.OfPartition {
+        @Option(names = "--unsafe", description = "Required, because data can be lost.")
+        private boolean unsafe;
+
+        @Option(
+                names = "--survivor",
+                paramLabel = "NODE",
+                description = "A node whose replica survives. Can be repeated (default: the one with the longest log).")
+        private List<String> survivors = List.of();
+
+        @Option(names = "--yes-i-accept-loss", description = "Do not ask for confirmations; for scripts.")
+        private boolean accepted;
+
+        @Override
+        int execute() {
+            String name = table + "/" + partition;
+            if (!unsafe) {
+                throw CommandFailed.badInput(
+                        "writes of " + Values.quoted(name)
+                                + " that only the lost replicas had would be lost forever; add --unsafe if that is what you want");
+            }
+            if (!accepted) {
+                io().err().print(PartitionCommand.text(describePartition(table, partition)));
+                String who = survivors.isEmpty() ? "the replica with the longest log" : String.join(" and ", survivors);
+                confirm(
+                        name + " would continue with only " + who + ". Are the other replicas lost for good?",
+                        "yes",
+                        "--yes-i-accept-loss");
+                confirm("This loses writes that only they had, even acknowledged ones.", name, "--yes-i-accept-loss");
+            }
+            var request = RecoverPartitionRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(Numbers.partition(partition))
+                    .addAllSurvivors(survivors)
+                    .setAcceptLoss(true);
+            return changed(
+                    "partition " + name + " goes on with the survivors", admin().recoverPartition(request.build()));
+        }
+    }
+}

@@ -1,0 +1,113 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.PauseBalancingRequest;
+import io.aitta.proto.v1.RebalanceRequest;
+import io.aitta.proto.v1.RebalanceResponse;
+import java.util.Optional;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Spreads replicas evenly over the nodes. */
+@Command(
+        name = "rebalance",
+        description = {
+            "Spreads replicas evenly over the nodes, with as few moves as possible.",
+            "Prints the moves. They run in the background, without an effect on clients. The cluster "
+                    + "also rebalances itself when nodes join, leave or change their weight, but only this command "
+                    + "moves replicas that were placed by hand. With --table, only the replicas of that table move."
+        },
+        footerHeading =
+                """
+        JSON: {"epoch","moves":[{"table","partition","from","to","learner","cause"}],
+               "primaries_to_transfer","done"}; done is false with --dry-run and without --wait
+        """,
+        footer = {"  aitta rebalance --dry-run", "  aitta rebalance --table users --wait", "  aitta rebalance pause"},
+        subcommands = {RebalanceCommand.PauseCommand.class, RebalanceCommand.ResumeCommand.class})
+final class RebalanceCommand extends AdminCommand {
+    @Option(names = "--dry-run", description = "Only print the moves.")
+    private boolean dryRun;
+
+    @Mixin
+    private EpochMixin epoch;
+
+    @Mixin
+    private WaitMixin waiting;
+
+    @Override
+    int execute() {
+        boolean wait = waiting.isGiven();
+        if (dryRun && wait) {
+            throw CommandFailed.badInput("give either --dry-run or --wait: there is nothing to wait for");
+        }
+        String table = namedTable().orElse("");
+        var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(dryRun);
+        epoch.expected().ifPresent(request::setExpectedEpoch);
+        RebalanceResponse plan = admin().rebalance(request.build());
+        if (!json()) {
+            printText(MovesReport.plan(plan));
+            printLine(summary(plan));
+            io().out().flush();
+        }
+        if (wait) {
+            var progress = progress();
+            await(waiting.within(), () -> missing(plan, table, progress));
+        }
+        if (json()) {
+            printJson(Json.of(plan).put("done", wait));
+        }
+        return ExitStatus.DONE;
+    }
+
+    private String summary(RebalanceResponse plan) {
+        String transfers = plan.getPrimariesToTransfer() == 0
+                ? ""
+                : ", " + plan.getPrimariesToTransfer() + " primaries to transfer";
+        String what = plan.getMovesCount() == 0 ? "nothing to move" : plan.getMovesCount() + " moves";
+        return what + transfers + ", epoch " + plan.getEpoch() + (dryRun ? "; nothing was done" : "");
+    }
+
+    /** Returns what is left to do; empty if nothing is being moved and another rebalance would move nothing. */
+    private Optional<String> missing(RebalanceResponse ordered, String table, MovesProgress progress) {
+        var moves = migrations(table, true);
+        progress.update(MovesReport.summary(moves), moves);
+        if (moves.getEpoch() < ordered.getEpoch() || !MovesReport.isQuiet(moves)) {
+            return Optional.of(MovesReport.summary(moves));
+        }
+        var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(true);
+        int more = admin().rebalance(request.build()).getMovesCount();
+        return more == 0 ? Optional.empty() : Optional.of(more + " moves have not begun");
+    }
+
+    @Command(
+            name = "pause",
+            description = {
+                "Stops automatic balancing until it is resumed.",
+                "Running moves are completed. Repairs, drains and moves by hand still work."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = "  aitta rebalance pause")
+    static final class PauseCommand extends AdminCommand {
+        @Override
+        int execute() {
+            var request = PauseBalancingRequest.newBuilder().setPaused(true);
+            return changed("balancing is paused", admin().pauseBalancing(request.build()));
+        }
+    }
+
+    @Command(
+            name = "resume",
+            description = "Resumes automatic balancing after a pause.",
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = "  aitta rebalance resume")
+    static final class ResumeCommand extends AdminCommand {
+        @Override
+        int execute() {
+            var request = PauseBalancingRequest.newBuilder().setPaused(false);
+            return changed("balancing is resumed", admin().pauseBalancing(request.build()));
+        }
+    }
+}

@@ -1,0 +1,144 @@
+package io.aitta.cli.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.backup.BackupDirectory;
+import io.aitta.backup.BackupException;
+import io.aitta.backup.Restore;
+import io.aitta.backup.RestoreTarget;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Interrupts;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.TransferProgress;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.ByteSizes;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Json;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Restores tables from a backup. */
+@Command(
+        name = "restore",
+        description = {
+            "Restores all tables of a backup, or one, into the cluster.",
+            "This can be another cluster, with other numbers of partitions. Missing tables are created "
+                    + "with their old options. A table that has data is refused, unless --overwrite allows the "
+                    + "loss of this data. Keys expire at the same time as before, and expired ones are left out.",
+            "All files are verified first. If one is damaged, nothing is written."
+        },
+        footerHeading =
+                """
+        JSON: {"number","rows","bytes","expired","millis","tables":[{"table","as","partitions",\
+        "replicas","replicas_before"}]}
+        """,
+        footer = {
+            "  aitta restore /backups/shop",
+            "  aitta restore /backups/shop --table users --as users-of-monday --until 3",
+            "  aitta restore /backups/shop --table users --as users2 --until 2026-11-20T10:15:00Z",
+            "  aitta restore /backups/shop --table users --overwrite"
+        })
+final class RestoreCommand extends AdminCommand {
+    @Parameters(paramLabel = "DIR", description = "The directory with the backups.")
+    private Path directory;
+
+    @Option(names = "--as", paramLabel = "NAME", description = "The new name of the table; needs --table.")
+    private String as;
+
+    @Option(
+            names = "--until",
+            paramLabel = "TIME|NUMBER",
+            description = "The state to restore: a time, such as 2026-11-20T10:15:00Z, if the backups have the changes "
+                    + "until then; or the number of a backup (default: the newest backup).")
+    private String until;
+
+    @Option(
+            names = "--partitions",
+            paramLabel = "N",
+            description = "The number of partitions of new tables, 1 to 4096 (default: as before).")
+    private Integer partitions;
+
+    @Option(names = "--overwrite", description = "Delete the data of existing tables.")
+    private boolean overwrite;
+
+    @Mixin
+    private TransferProgress.ProgressMixin progress;
+
+    @Override
+    int execute() {
+        if (as != null && namedTable().isEmpty()) {
+            throw CommandFailed.badInput("--as goes with --table: name the table that gets the new name");
+        }
+        if (partitions != null) {
+            Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
+        }
+        boolean isNumber = until != null && until.matches("\\d{1,6}");
+        var options = new Restore.Options(
+                namedTable(),
+                Optional.ofNullable(as),
+                isNumber ? OptionalInt.of(Integer.parseInt(until)) : OptionalInt.empty(),
+                until == null || isNumber ? OptionalLong.empty() : OptionalLong.of(millis(until)),
+                partitions == null ? OptionalInt.empty() : OptionalInt.of(partitions),
+                overwrite);
+        var shown = progress.begin(io());
+        var restore = new Restore(
+                new BackupDirectory(directory),
+                new RestoreTarget.ClientTarget(client(), common().timeout()),
+                options,
+                now -> shown.update(now.rows(), now.bytes(), now.partitionsDone(), now.partitions()));
+        long begun = System.nanoTime();
+        try (shown;
+                var interrupts = Interrupts.onCtrlC(restore::stop)) {
+            var result = restore.run();
+            shown.end(result.rows(), result.bytes());
+            return report(result, Duration.ofNanos(System.nanoTime() - begun));
+        } catch (BackupException | IOException e) {
+            throw BackupCommand.failed(e);
+        }
+    }
+
+    private static long millis(String time) {
+        try {
+            return Instant.parse(time).toEpochMilli();
+        } catch (DateTimeParseException | ArithmeticException e) {
+            throw CommandFailed.badInput(
+                    "--until is a time in UTC, such as 2026-11-20T10:15:00Z, or the number of a backup, not "
+                            + Values.quoted(time));
+        }
+    }
+
+    private int report(Restore.Result result, Duration took) {
+        for (var table : result.tables()) {
+            if (table.replicas() < table.replicasBefore()) {
+                complain("table " + Values.quoted(table.as()) + " has " + table.replicas() + " replicas here, it had "
+                        + table.replicasBefore() + "; 'aitta table set-replicas' changes that");
+            }
+        }
+        return answer(
+                "restored " + result.rows() + " keys, " + ByteSizes.about(result.bytes()) + ", of "
+                        + Values.counted(result.tables().size(), "table") + " from backup " + result.number()
+                        + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "") + ", in "
+                        + Durations.shown(took),
+                () -> json(result, took));
+    }
+
+    private static ObjectNode json(Restore.Result result, Duration took) {
+        var json = Json.object()
+                .put("number", result.number())
+                .put("rows", result.rows())
+                .put("bytes", result.bytes())
+                .put("expired", result.expired())
+                .put("millis", took.toMillis());
+        json.set("tables", Json.array(result.tables(), Json::of));
+        return json;
+    }
+}

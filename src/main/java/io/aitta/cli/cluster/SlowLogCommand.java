@@ -1,0 +1,88 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.text.Json;
+import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.GetSlowLogRequest;
+import io.aitta.proto.v1.SlowRequest;
+import io.aitta.proto.v1.Stages;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+import java.util.function.ToDoubleFunction;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Prints the slowest requests. */
+@Command(
+        name = "slow-log",
+        description = {
+            "Prints the last slow requests, the newest first.",
+            "The settings aitta.slow-log of a node say which requests count as slow, and how many it "
+                    + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
+                    + "(waiting for the binlog), JOURNAL (forcing it to disk), REPLICATION (until a majority has "
+                    + "it) and APPLY (writing to the store). The rest is the time between nodes.",
+            "--table prints only requests to one table, --node only those that one node received."
+        },
+        footerHeading =
+                """
+        JSON: {"threshold_millis","requests":[{"wall_time_millis","node","operation","table",
+               "partition"|null,"key","millis","outcome","stages":{"queue_millis","journal_millis",
+               "replication_millis","apply_millis"}|null,"request_id","trace_id"}],"silent_nodes":[..]}
+        """,
+        footer = {
+            "  aitta slow-log",
+            "  aitta slow-log --node n2 --limit 10",
+            "  aitta -o json slow-log | jq '.requests[] | select(.millis > 1000)'"
+        })
+final class SlowLogCommand extends AdminCommand {
+    @Option(names = "--node", paramLabel = "NODE", description = "Only requests that this node received.")
+    private String node;
+
+    @Option(names = "--limit", paramLabel = "N", description = "The maximum number to print, 1 to 1000 (default: 100).")
+    private int limit = 100;
+
+    @Override
+    int execute() {
+        Numbers.checkWithin("--limit", limit, 1, 1_000);
+        var request = GetSlowLogRequest.newBuilder()
+                .setTable(namedTable().orElse(""))
+                .setNode(node == null ? "" : node)
+                .setLimit(limit);
+        var slow = admin().getSlowLog(request.build());
+        String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
+        print(() -> slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()), () -> Json.of(slow));
+        if (!json() && slow.getSilentNodesCount() > 0) {
+            complain("no answer from " + String.join(", ", slow.getSilentNodesList()));
+        }
+        return ExitStatus.DONE;
+    }
+
+    private static String table(List<SlowRequest> requests) {
+        return new TextTable<SlowRequest>()
+                .column("TIME", one -> Instant.ofEpochMilli(one.getWallTimeMillis()))
+                .column("NODE", SlowRequest::getNode)
+                .column("OPERATION", SlowRequest::getOperation)
+                .column("TABLE", one -> one.getTable() + (one.hasPartition() ? "/" + one.getPartition() : ""))
+                .column("KEY", SlowRequest::getKey)
+                .column("MS", one -> millis(one.getMillis()))
+                .column("QUEUE", stage(Stages::getQueueMillis))
+                .column("JOURNAL", stage(Stages::getJournalMillis))
+                .column("REPLICATION", stage(Stages::getReplicationMillis))
+                .column("APPLY", stage(Stages::getApplyMillis))
+                .column("OUTCOME", SlowRequest::getOutcome)
+                .column("REQUEST", SlowRequest::getRequestId)
+                .of(requests);
+    }
+
+    /** Returns a cell that is empty if the stages of a request are not known. */
+    private static Function<SlowRequest, Object> stage(ToDoubleFunction<Stages> time) {
+        return one -> one.hasStages() ? millis(time.applyAsDouble(one.getStages())) : "";
+    }
+
+    private static String millis(double millis) {
+        return String.format(Locale.ROOT, "%.1f", millis);
+    }
+}

@@ -1,0 +1,325 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.ByteSizes;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.SetTableLearnersRequest;
+import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.TableOptions;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Groups the commands about tables. */
+@Command(
+        name = "table",
+        description = "Creates, alters, shows and drops tables.",
+        subcommands = {
+            TableCommand.CreateCommand.class,
+            TableCommand.AlterCommand.class,
+            TableCommand.ListCommand.class,
+            TableCommand.DescribeCommand.class,
+            TableCommand.DropCommand.class,
+            TableCommand.SetReplicasCommand.class,
+            TableCommand.SetLearnersCommand.class
+        })
+final class TableCommand extends CommandGroup {
+    @Command(
+            name = "create",
+            description = {
+                "Creates a table.",
+                "Returns when all partitions accept writes, or with a warning if some do not yet. The number "
+                        + "of partitions cannot be changed later: choose several for each node that the cluster may "
+                        + "ever have."
+            },
+            footerHeading = "JSON: {\"epoch\",\"table\":{..},\"partitions_not_ready\"}, the table as in 'table list'",
+            footer = {
+                "  aitta table create users",
+                "  aitta table create events --partitions 64 --replicas 3 --default-ttl 30d",
+                "  aitta table create cache --default-consistency eventual --max-value-size 64KiB"
+            })
+    static final class CreateCommand extends CliCommand {
+        @Parameters(
+                paramLabel = "NAME",
+                description = "1 to 64 letters, digits, '-', '_' and '.', beginning with a letter or a digit.")
+        private String name;
+
+        @Option(names = "--partitions", paramLabel = "N", description = "1 to 4096 (default: the cluster's).")
+        private Integer partitions;
+
+        @Option(
+                names = "--replicas",
+                paramLabel = "R",
+                description =
+                        "Copies of each partition: 1 to 7, at most the number of nodes up (default: the cluster's).")
+        private Integer replicas;
+
+        @Mixin
+        private TableOptionsMixin options;
+
+        @Override
+        public Integer call() {
+            var request = creation(name, partitions, replicas).setOptions(options.options());
+            var answer = admin().createTable(request.build());
+            answer(
+                    "table " + name + " created: " + answer.getTable().getPartitions() + " partitions, "
+                            + answer.getTable().getReplicas() + " replicas, epoch " + answer.getEpoch(),
+                    answer);
+            if (answer.getPartitionsNotReady() > 0) {
+                complain("the table is created, but " + answer.getPartitionsNotReady()
+                        + " of its partitions have no primary yet; 'aitta partition list " + name
+                        + "' shows when they have one");
+            }
+            return ExitStatus.DONE;
+        }
+    }
+
+    /** Makes the request for a new table. Null stands for the cluster's default. */
+    static CreateTableRequest.Builder creation(String name, Integer partitions, Integer replicas) {
+        var request = CreateTableRequest.newBuilder().setName(name);
+        if (partitions != null) {
+            Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
+            request.setPartitions(partitions);
+        }
+        if (replicas != null) {
+            Numbers.checkWithin("--replicas", replicas, 1, Numbers.MAX_REPLICAS);
+            request.setReplicas(replicas);
+        }
+        return request;
+    }
+
+    @Command(
+            name = "alter",
+            description = {
+                "Changes the options of a table.",
+                "Options that are not given stay as they are. Existing keys keep their time to live. The "
+                        + "number of partitions cannot be changed. 'aitta table set-replicas' changes the number of "
+                        + "replicas."
+            },
+            footerHeading = "JSON: {\"epoch\",\"table\":{..}}, the table as in 'table list'",
+            footer = {
+                "  aitta table alter events --default-ttl 7d",
+                "  aitta table alter events --default-ttl never --default-consistency session"
+            })
+    static final class AlterCommand extends AdminCommand.OfTable {
+        @Mixin
+        private TableOptionsMixin options;
+
+        @Override
+        int execute() {
+            if (!options.isGiven()) {
+                throw CommandFailed.badInput(
+                        "nothing to change; give --default-ttl, --default-consistency or --max-value-size");
+            }
+            var request = AlterTableRequest.newBuilder().setName(table).setOptions(options.options());
+            var answer = admin().alterTable(request.build());
+            return answer("table " + table + " altered, epoch " + answer.getEpoch(), answer);
+        }
+    }
+
+    @Command(
+            name = "list",
+            description = {
+                "Lists all tables.",
+                "CREATED is the epoch that created the table, LEARNERS the number of asynchronous replicas "
+                        + "in each zone, and SHORT the number of partitions with too few replicas."
+            },
+            footerHeading =
+                    """
+            JSON: {"epoch","tables":[{"name","partitions","replicas","created_epoch",
+                   "options":{"default_time_to_live_millis",
+                   "default_read_consistency":"strong"|"session"|"eventual","max_value_bytes"},
+                   "learners":{ZONE:N},"under_replicated"}]}
+                  0 is: never expires, the cluster's limit
+            """,
+            footer = {"  aitta table list", "  aitta -o json table list | jq -r '.tables[].name'"})
+    static final class ListCommand extends CliCommand {
+        @Mixin
+        private FollowMixin follow;
+
+        @Override
+        public Integer call() {
+            return follow.print(this, () -> {
+                var answer = admin().listTables(ListTablesRequest.getDefaultInstance());
+                return shown(() -> TopologyReport.tables(answer.getTablesList()), () -> Json.of(answer));
+            });
+        }
+    }
+
+    @Command(
+            name = "describe",
+            description = "Prints a table, and the nodes and roles of its replicas.",
+            footerHeading =
+                    "JSON: {\"epoch\",\"table\":{..},\"partitions\":[..]}, as in 'table list' and 'partition list'",
+            footer = "  aitta table describe default")
+    static final class DescribeCommand extends AdminCommand.OfTable {
+        @Override
+        int execute() {
+            var answer = describeTable(table);
+            return print(
+                    () -> TopologyReport.tables(List.of(answer.getTable())) + "\n"
+                            + TopologyReport.partitions(answer.getPartitionsList()),
+                    () -> Json.of(answer));
+        }
+    }
+
+    @Command(
+            name = "drop",
+            description = "Removes a table with all of its data. This cannot be undone.",
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = "  aitta table drop events --yes")
+    static final class DropCommand extends AdminCommand.OfTable {
+        @Option(names = "--yes", description = "Required, because the data is lost.")
+        private boolean yes;
+
+        @Override
+        int execute() {
+            if (!yes) {
+                throw CommandFailed.badInput("this would remove table " + Values.quoted(table)
+                        + " and all of its data for good; add --yes if that is what you want");
+            }
+            var answer = admin().dropTable(
+                            DropTableRequest.newBuilder().setName(table).build());
+            return answer("table " + table + " dropped, epoch " + answer.getEpoch(), answer);
+        }
+    }
+
+    @Command(
+            name = "set-replicas",
+            description = {
+                "Sets the number of replicas of a table.",
+                "The replicas are added or removed in the background, without an effect on clients. This "
+                        + "overrides the numbers of single partitions from add-replica and remove-replica. There "
+                        + "cannot be more replicas than nodes that are up and not drained."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = {"  aitta table set-replicas users 5", "  aitta table set-replicas users 3 && aitta wait-healthy"})
+    static final class SetReplicasCommand extends AdminCommand.OfTable {
+        @Parameters(index = "1", paramLabel = "R", description = "1 to 7.")
+        private int replicas;
+
+        @Override
+        int execute() {
+            Numbers.checkWithin("R", replicas, 1, Numbers.MAX_REPLICAS);
+            var request = SetTableReplicasRequest.newBuilder().setTable(table).setReplicas(replicas);
+            return changed(
+                    "table " + table + " will have " + replicas + " replicas",
+                    admin().setTableReplicas(request.build()));
+        }
+    }
+
+    @Command(
+            name = "set-learners",
+            description = {
+                "Sets the number of asynchronous replicas of a table in a zone.",
+                "Learners have no vote, so that no write waits for them. They serve EVENTUAL and SESSION "
+                        + "reads in their zone. They are added or removed in the background."
+            },
+            footerHeading = "JSON: {\"epoch\"}",
+            footer = {
+                "  aitta table set-learners users west 1",
+                "  aitta table set-learners users west 0          none there any more"
+            })
+    static final class SetLearnersCommand extends AdminCommand.OfTable {
+        @Parameters(index = "1", paramLabel = "ZONE", description = "The zone, as 'aitta node list' prints it.")
+        private String zone;
+
+        @Parameters(index = "2", paramLabel = "N", description = "0 to 7; 0: none.")
+        private int count;
+
+        @Override
+        int execute() {
+            Numbers.checkWithin("N", count, 0, Numbers.MAX_REPLICAS);
+            var request = SetTableLearnersRequest.newBuilder()
+                    .setTable(table)
+                    .setZone(zone)
+                    .setCount(count);
+            return changed(
+                    "table " + table + " will have " + count + " learners in zone " + zone,
+                    admin().setTableLearners(request.build()));
+        }
+    }
+
+    /** The options of a table that can be changed later. */
+    static final class TableOptionsMixin {
+        /** The possible default consistencies of a table. */
+        static final class Levels extends ArrayList<String> {
+            Levels() {
+                super(List.of("strong", "session", "eventual"));
+            }
+        }
+
+        @Option(
+                names = "--default-ttl",
+                paramLabel = "TIME",
+                description = "The time to live of keys that are set without one, such as 30s or 7d; or never.")
+        private String timeToLive;
+
+        @Option(
+                names = "--default-consistency",
+                paramLabel = "LEVEL",
+                completionCandidates = Levels.class,
+                description = "The consistency of reads that do not choose one: strong, session or eventual.")
+        private String consistency;
+
+        @Option(
+                names = "--max-value-size",
+                paramLabel = "SIZE",
+                description = "The largest value, such as 4096 (bytes) or 64KiB; 0: the cluster's limit.")
+        private String maxValueSize;
+
+        boolean isGiven() {
+            return timeToLive != null || consistency != null || maxValueSize != null;
+        }
+
+        TableOptions options() {
+            var options = TableOptions.newBuilder();
+            if (timeToLive != null) {
+                options.setDefaultTimeToLiveMillis(
+                        timeToLive.equals("never")
+                                ? 0
+                                : Durations.aboveZero(timeToLive).toMillis());
+            }
+            if (consistency != null) {
+                options.setDefaultReadConsistency(
+                        switch (consistency) {
+                            case "strong" -> ReadConsistency.STRONG;
+                            case "session" -> ReadConsistency.SESSION;
+                            case "eventual" -> ReadConsistency.EVENTUAL;
+                            default ->
+                                throw CommandFailed.badInput(
+                                        "--default-consistency is one of strong, session or eventual, not "
+                                                + Values.quoted(consistency));
+                        });
+            }
+            if (maxValueSize != null) {
+                options.setMaxValueBytes(bytes());
+            }
+            return options.build();
+        }
+
+        private int bytes() {
+            long bytes = ByteSizes.parse(maxValueSize).orElse(Long.MAX_VALUE);
+            if (bytes > Integer.MAX_VALUE) {
+                throw CommandFailed.badInput("--max-value-size is a number of bytes up to 2GiB, such as 4096, 64KiB or "
+                        + "1MiB, not " + Values.quoted(maxValueSize));
+            }
+            return (int) bytes;
+        }
+    }
+}

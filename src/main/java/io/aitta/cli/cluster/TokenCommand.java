@@ -1,0 +1,92 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.ValueFiles;
+import io.aitta.cli.text.Json;
+import io.aitta.security.Grant;
+import io.aitta.security.TokenFile;
+import io.aitta.security.Tokens;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** Groups the commands about tokens. */
+@Command(
+        name = "token",
+        description = {
+            "Creates and hashes access tokens.",
+            "These commands need no cluster. Nodes read tokens from the file in their setting "
+                    + "aitta.security.token-file, and read it again after a change."
+        },
+        subcommands = {TokenCommand.CreateCommand.class, TokenCommand.HashCommand.class})
+final class TokenCommand extends CommandGroup {
+    @Command(
+            name = "create",
+            description = {
+                "Creates a token, and prints the line for the nodes' token file.",
+                "The token is printed only once and stored nowhere: give it to its user. The line has only "
+                        + "its hash."
+            },
+            footerHeading = "JSON: {\"token\",\"line\"}",
+            footer = {
+                "  aitta token create alice admin",
+                "  aitta token create orders-app read-write:orders,orders.* read-only:catalog"
+            })
+    static final class CreateCommand extends CliCommand {
+        @Parameters(
+                index = "0",
+                paramLabel = "NAME",
+                description = "The name of the user in the audit log: letters, digits, '@', '.', '_' and '-'.")
+        private String name;
+
+        @Parameters(
+                index = "1..*",
+                arity = "1..*",
+                paramLabel = "ROLE[:TABLE,..]",
+                description = {
+                    "admin, read-write or read-only; each includes those after it.",
+                    "With tables, only for these, by name or prefix (orders.*)."
+                })
+        private List<String> roles;
+
+        @Override
+        public Integer call() {
+            var grants = new ArrayList<Grant>();
+            String token = Tokens.create();
+            String line;
+            try {
+                roles.forEach(role -> grants.addAll(TokenFile.grants(role)));
+                line = TokenFile.line(name, token, grants);
+            } catch (IllegalArgumentException wrong) {
+                throw CommandFailed.badInput(wrong.getMessage());
+            }
+            return answer(
+                    "token: " + token + "\nline:  " + line,
+                    () -> Json.object().put("token", token).put("line", line));
+        }
+    }
+
+    @Command(
+            name = "hash",
+            description = {
+                "Prints the hash of a token, for the nodes' token file.",
+                "The token is read from standard input, because other users of the machine can see command lines."
+            },
+            footerHeading = "JSON: {\"hash\"}",
+            footer = "  cat my-token | aitta token hash")
+    static final class HashCommand extends CliCommand {
+        @Override
+        public Integer call() {
+            String token =
+                    ValueFiles.read(stdin(), "standard input").toStringUtf8().strip();
+            if (token.isEmpty() || !token.chars().allMatch(c -> c > ' ' && c < 127)) {
+                throw CommandFailed.badInput("standard input must be one token and nothing else");
+            }
+            String hash = Tokens.hashed(token);
+            return answer(hash, () -> Json.object().put("hash", hash));
+        }
+    }
+}

@@ -1,0 +1,127 @@
+package io.aitta.cli.cluster;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.DiffTopologyRequest;
+import io.aitta.proto.v1.DiffTopologyResponse;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.Topology;
+import io.aitta.proto.v1.TopologyHistory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The commands that print the topology, now or in a past epoch. */
+final class TopologyCommands {
+    private TopologyCommands() {}
+
+    @Command(
+            name = "topology",
+            description = {
+                "Prints all nodes, tables and replicas.",
+                "This is the topology as the node that answers knows it: its epoch, the state of the nodes, "
+                        + "the tables, and the nodes and roles of all replicas."
+            },
+            footerHeading =
+                    """
+            JSON: {"epoch","cluster_id","orchestrator_node","balancing_paused","nodes":[..],"tables":[..],
+                   "partitions":[..]}, as in 'node list', 'table list' and 'partition list'
+            """,
+            footer = {"  aitta topology", "  aitta -o json topology | jq .epoch"})
+    static final class TopologyCommand extends CliCommand {
+        @Override
+        public Integer call() {
+            Topology topology = admin().getTopology(GetTopologyRequest.getDefaultInstance());
+            return print(() -> TopologyReport.topology(topology), () -> Json.of(topology));
+        }
+    }
+
+    @Command(
+            name = "query",
+            description = {
+                "Prints the topology of an epoch, or the changes between two.",
+                "Each change of the topology has its own epoch, and all of them are kept. The state of the "
+                        + "nodes is not known for past epochs. If there is no such epoch, the exit code is 1."
+            },
+            footerHeading =
+                    """
+            JSON: as in 'topology'; with --diff {"from_epoch","to_epoch","history":[{"epoch","wall_time_millis",
+                   "changes":[..]}],"nodes":[..],"tables":[..],"partitions":[..],"removed_nodes":[..],
+                   "removed_tables":[..]}: those that are new or changed
+            """,
+            footer = {
+                "  aitta query",
+                "  aitta query 17",
+                "  aitta query 20 --diff 17",
+                "  aitta query --diff 17                          until now"
+            })
+    static final class QueryCommand extends AdminCommand {
+        @Parameters(arity = "0..1", paramLabel = "EPOCH", description = "The epoch (default: the present one).")
+        private Long epoch;
+
+        @Option(
+                names = "--diff",
+                paramLabel = "FROM-EPOCH",
+                description = "Print the changes since this epoch and their causes.")
+        private Long from;
+
+        @Override
+        int execute() {
+            EpochMixin.check(epoch);
+            EpochMixin.check(from);
+            if (from != null && epoch != null && from > epoch) {
+                throw CommandFailed.badInput("--diff goes forward in time: " + from + " is after " + epoch);
+            }
+            if (from == null) {
+                var request = GetTopologyRequest.newBuilder();
+                if (epoch != null) {
+                    request.setEpoch(epoch);
+                }
+                Topology topology = admin().getTopology(request.build());
+                return print(() -> TopologyReport.topology(topology), () -> Json.of(topology));
+            }
+            var request = DiffTopologyRequest.newBuilder().setFromEpoch(from);
+            if (epoch != null) {
+                request.setToEpoch(epoch);
+            }
+            var diff = admin().diffTopology(request.build());
+            return print(() -> text(diff), () -> json(diff));
+        }
+
+        private String text(DiffTopologyResponse diff) {
+            Topology changes = diff.getChanges();
+            var text = new StringBuilder("from epoch " + from + " to " + changes.getEpoch() + "\n");
+            for (TopologyHistory one : diff.getHistoryList()) {
+                text.append("\nepoch ").append(one.getEpoch()).append("  ");
+                text.append(MovesReport.when(one.getWallTimeMillis())).append(" UTC\n");
+                one.getChangesList()
+                        .forEach(change -> text.append("  ").append(change).append('\n'));
+            }
+            changes.getRemovedNodesList()
+                    .forEach(node -> text.append("\nnode ").append(node).append(" is gone\n"));
+            changes.getRemovedTablesList()
+                    .forEach(table -> text.append("\ntable ").append(table).append(" is gone\n"));
+            if (changes.getNodesCount() > 0) {
+                text.append('\n').append(TopologyReport.nodes(changes.getNodesList()));
+            }
+            if (changes.getTablesCount() > 0) {
+                text.append('\n').append(TopologyReport.tables(changes.getTablesList()));
+            }
+            if (changes.getPartitionsCount() > 0) {
+                text.append('\n').append(TopologyReport.partitions(changes.getPartitionsList()));
+            }
+            return text.toString();
+        }
+
+        private ObjectNode json(DiffTopologyResponse diff) {
+            Topology changes = diff.getChanges();
+            return Json.object()
+                    .put("from_epoch", from)
+                    .put("to_epoch", changes.getEpoch())
+                    .<ObjectNode>setAll(Json.of(diff, "history"))
+                    .setAll(Json.of(changes, "nodes,tables,partitions,removed_nodes,removed_tables"));
+        }
+    }
+}

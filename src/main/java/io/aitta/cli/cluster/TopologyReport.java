@@ -1,0 +1,257 @@
+package io.aitta.cli.cluster;
+
+import static io.aitta.cli.text.Json.word;
+import static io.aitta.cli.text.TextTable.orDash;
+
+import io.aitta.cli.text.ByteSizes;
+import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.Node;
+import io.aitta.proto.v1.NodeLoad;
+import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Replica;
+import io.aitta.proto.v1.ReplicaState;
+import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.Topology;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** Nodes, tables and partitions as text tables, as the topology has them or with their current state. */
+final class TopologyReport {
+    private static final int MAX_ADDRESS_LENGTH = "255.255.255.255:65535".length();
+    private static final int MAX_LABEL_LENGTH = 14;
+
+    private TopologyReport() {}
+
+    static String nodes(List<Node> nodes) {
+        return new TextTable<Node>()
+                .column("NODE", Node::getId)
+                .column("STATE", node -> word(node.getState()))
+                .column("ZONE", Node::getZone)
+                .column("WEIGHT", Node::getWeight)
+                .column("GRPC", node -> shortened(node.getGrpcEndpoint()))
+                .column("PRIMARIES", Node::getPrimaries)
+                .column("SECONDARIES", Node::getSecondaries)
+                .column("LEARNERS", Node::getLearners)
+                .column("NOTE", TopologyReport::note)
+                .of(nodes);
+    }
+
+    /**
+     * Shortens an address to about the length of an IPv4 address and a port. A host name keeps its first part, because the rest
+     * is usually the same for all nodes. Other addresses lose their middle.
+     */
+    static String shortened(String address) {
+        if (address.length() <= MAX_ADDRESS_LENGTH) {
+            return address;
+        }
+        int dot = address.indexOf('.');
+        int port = address.lastIndexOf(':');
+        return dot > 0 && dot < port
+                ? address.substring(0, Math.min(dot, MAX_LABEL_LENGTH)) + "…" + address.substring(port)
+                : address.substring(0, MAX_ADDRESS_LENGTH / 2) + "…"
+                        + address.substring(address.length() - MAX_ADDRESS_LENGTH / 2);
+    }
+
+    /** Returns the text for a node's NOTE column, such as the node that replaces it. */
+    static String note(Node node) {
+        if (node.getLost()) {
+            return "given up";
+        }
+        boolean drains = node.getDraining() && node.getState() != NodeState.NODE_DRAINING;
+        String target = node.getReplacedBy().isEmpty() ? "" : "to " + node.getReplacedBy();
+        return drains ? ("draining " + target).strip() : target;
+    }
+
+    static String tables(List<Table> tables) {
+        return new TextTable<Table>()
+                .column("TABLE", Table::getName)
+                .column("PARTITIONS", Table::getPartitions)
+                .column("REPLICAS", Table::getReplicas)
+                .column("DEFAULT TTL", table -> timeToLive(table.getOptions()))
+                .column("DEFAULT READS", table -> word(table.getOptions().getDefaultReadConsistency()))
+                .column("MAX VALUE", table -> maxValue(table.getOptions()))
+                .column("CREATED", Table::getCreatedEpoch)
+                .column("LEARNERS", TopologyReport::learners)
+                .column("SHORT", Table::getUnderReplicated)
+                .of(tables);
+    }
+
+    private static String timeToLive(TableOptions options) {
+        long millis = options.getDefaultTimeToLiveMillis();
+        return millis == 0 ? "never" : Durations.shown(Duration.ofMillis(millis));
+    }
+
+    private static String maxValue(TableOptions options) {
+        return options.getMaxValueBytes() == 0 ? "" : ByteSizes.shown(options.getMaxValueBytes());
+    }
+
+    /** Returns the learners of each zone, such as {@code west:2}. */
+    private static String learners(Table table) {
+        return new TreeMap<>(table.getLearnersMap())
+                .entrySet().stream()
+                        .map(zone -> zone.getKey() + ":" + zone.getValue())
+                        .collect(Collectors.joining(" "));
+    }
+
+    static String partitions(List<Partition> partitions) {
+        return new TextTable<Partition>()
+                .column("TABLE", Partition::getTable)
+                .column("PARTITION", Partition::getPartition)
+                .column("TERM", Partition::getTerm)
+                .column("PRIMARY", partition -> holders(partition, Role.PRIMARY))
+                .column("SECONDARIES", partition -> holders(partition, Role.SECONDARY))
+                .column("LEARNERS", partition -> holders(partition, Role.LEARNER))
+                .column("MOVE", TopologyReport::move)
+                .of(partitions);
+    }
+
+    static String topology(Topology topology) {
+        long up = topology.getNodesList().stream()
+                .map(Node::getState)
+                .filter(state -> state == NodeState.NODE_UP || state == NodeState.NODE_DRAINING)
+                .count();
+        return "epoch " + topology.getEpoch() + ", cluster " + orDash(topology.getClusterId()) + ", orchestrator on "
+                + orDash(topology.getOrchestratorNode()) + ", " + up + " of " + topology.getNodesCount() + " nodes up"
+                + (topology.getBalancingPaused() ? ", balancing paused" : "") + "\n\n"
+                + nodes(topology.getNodesList()) + "\n" + tables(topology.getTablesList()) + "\n"
+                + partitions(topology.getPartitionsList());
+    }
+
+    static String holders(Partition partition, Role role) {
+        return partition.getReplicasList().stream()
+                .filter(replica -> replica.getRole() == role)
+                .map(Replica::getNode)
+                .collect(Collectors.joining(", "));
+    }
+
+    /** Returns the id of the move in progress; empty if there is none. */
+    static String move(Partition partition) {
+        return partition.getMigration() == 0 ? "" : "#" + partition.getMigration();
+    }
+
+    // ---- the current state
+
+    private record Held(Partition partition, Replica replica) {}
+
+    static String livePartitions(List<Partition> partitions) {
+        return new TextTable<Partition>()
+                .column("TABLE", Partition::getTable)
+                .column("PARTITION", Partition::getPartition)
+                .column("STATE", TopologyReport::state)
+                .column("TERM", Partition::getTerm)
+                .column("PRIMARY", partition -> holders(partition, Role.PRIMARY))
+                .column("INDEX", TopologyReport::index)
+                .column("OTHERS", TopologyReport::others)
+                .column("MOVE", TopologyReport::move)
+                .of(partitions);
+    }
+
+    /** Returns the last index of the primary's log. */
+    private static long index(Partition partition) {
+        return partition.getReplicasList().stream()
+                .filter(replica -> replica.getRole() == Role.PRIMARY)
+                .mapToLong(replica -> replica.getState().getLogIndex())
+                .findFirst()
+                .orElse(0);
+    }
+
+    /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 copying}. Learners are in brackets. */
+    private static String others(Partition partition) {
+        return partition.getReplicasList().stream()
+                .filter(replica -> replica.getRole() != Role.PRIMARY)
+                .map(TopologyReport::other)
+                .collect(Collectors.joining(", "));
+    }
+
+    private static String other(Replica replica) {
+        String name = replica.getRole() == Role.LEARNER ? "(" + replica.getNode() + ")" : replica.getNode();
+        String state = state(replica.getState());
+        if (!state.equals("ok")) {
+            return name + " " + state;
+        }
+        return replica.getState().getLag() == 0
+                ? name
+                : name + " -" + replica.getState().getLag();
+    }
+
+    /** Returns the state of a replica in one word. */
+    static String state(ReplicaState state) {
+        if (!state.getKnown()) {
+            return "silent";
+        }
+        if (state.getFailed()) {
+            return "failed";
+        }
+        return state.getPutBack() ? "restored" : state.getCopying() ? "copying" : "ok";
+    }
+
+    static String state(Partition partition) {
+        return word(partition.getState()).replace('_', ' ');
+    }
+
+    /** Returns the table of one partition's replicas. */
+    static String replicas(Partition partition) {
+        return new TextTable<Replica>()
+                .column("NODE", Replica::getNode)
+                .column("ROLE", replica -> word(replica.getRole()))
+                .column("STATE", replica -> state(replica.getState()))
+                .column("TERM", replica -> replica.getState().getTerm())
+                .column("LOG INDEX", replica -> replica.getState().getLogIndex())
+                .column("APPLIED", replica -> replica.getState().getAppliedIndex())
+                .column("LAG", replica -> replica.getState().getLag())
+                .of(partition.getReplicasList());
+    }
+
+    /** Returns the table of one node's replicas. */
+    static String held(String node, List<Partition> partitions) {
+        return new TextTable<Held>()
+                .column("TABLE", held -> held.partition.getTable())
+                .column("PARTITION", held -> held.partition.getPartition())
+                .column("ROLE", held -> word(held.replica.getRole()))
+                .column("STATE", held -> state(held.replica.getState()))
+                .column("LOG INDEX", held -> held.replica.getState().getLogIndex())
+                .column("LAG", held -> held.replica.getState().getLag())
+                .column("MOVE", held -> move(held.partition))
+                .of(partitions.stream()
+                        .flatMap(partition ->
+                                partition.getReplicasList().stream().map(replica -> new Held(partition, replica)))
+                        .filter(held -> held.replica.getNode().equals(node))
+                        .toList());
+    }
+
+    /** Returns the properties of a node without its replicas, one a line. */
+    static String node(Node node) {
+        String note = note(node);
+        return line("node", node.getId())
+                + line("state", word(node.getState()) + (note.isEmpty() ? "" : ", " + note))
+                + line("zone", node.getZone())
+                + line("weight", String.valueOf(node.getWeight()))
+                + line("clients", node.getGrpcEndpoint())
+                + line("nodes", node.getClusterEndpoint())
+                + line("http", node.getHttpEndpoint())
+                + line(
+                        "replicas",
+                        node.getPrimaries() + " primaries, " + node.getSecondaries() + " secondaries, "
+                                + node.getLearners() + " learners")
+                + (node.hasLoad() ? load(node.getLoad()) : line("load", "unknown: the node did not answer"));
+    }
+
+    private static String load(NodeLoad load) {
+        String rates = String.format(
+                Locale.ROOT, "%,.0f writes/s, %,.0f reads/s", load.getWritesPerSecond(), load.getReadsPerSecond());
+        String sizes = ByteSizes.about(load.getStoreBytes()) + " store, " + ByteSizes.about(load.getJournalBytes())
+                + " binlogs";
+        return line("load", rates) + line("on disk", sizes) + line("up for", Durations.upFor(load.getUptimeMillis()));
+    }
+
+    private static String line(String name, String value) {
+        return String.format(Locale.ROOT, "%-9s %s%n", name, orDash(value));
+    }
+}

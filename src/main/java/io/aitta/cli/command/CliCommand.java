@@ -1,0 +1,151 @@
+package io.aitta.cli.command;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.aitta.cli.text.Json;
+import io.aitta.client.AittaClient;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
+import io.aitta.proto.v1.AdminGrpc;
+import java.io.InputStream;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Spec;
+
+/** The base of most commands. It gives them the common options, the input and output, and a client for the cluster. */
+public abstract class CliCommand implements Callable<Integer> {
+    @Spec
+    public CommandSpec spec;
+
+    private IoStreams io;
+    private Defaults defaults;
+    private Clients clients;
+    private boolean prompt;
+
+    public final void attach(IoStreams io, Defaults defaults, Clients clients, boolean prompt) {
+        this.io = io;
+        this.defaults = defaults;
+        this.clients = clients;
+        this.prompt = prompt;
+    }
+
+    public final boolean json() {
+        return common().output() == Output.JSON;
+    }
+
+    public final AittaTable table() {
+        return client().table(common().table()).withDeadline(common().timeout());
+    }
+
+    public final AdminGrpc.AdminBlockingStub admin() {
+        return admin(common().timeout());
+    }
+
+    /** @param deadline the time limit of the next call, which begins now */
+    public final AdminGrpc.AdminBlockingStub admin(Duration deadline) {
+        return client().admin().withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS);
+    }
+
+    /** Returns the --timeout of this command line; empty if it has none. */
+    public final Optional<Duration> namedTimeout() {
+        return globalOptions().namedTimeout();
+    }
+
+    /** Returns the --table of this command line; empty if it has none. The prompt's table does not count. */
+    public final Optional<String> namedTable() {
+        return globalOptions().namedTable();
+    }
+
+    /** Returns the defaults with the options of this command line. */
+    public final Defaults common() {
+        return globalOptions().over(defaults);
+    }
+
+    private GlobalOptions globalOptions() {
+        return (GlobalOptions) spec.root().userObject();
+    }
+
+    public final IoStreams io() {
+        return io;
+    }
+
+    /** Returns standard input, to read data from it. Fails if the prompt reads commands from it. */
+    public final InputStream stdin() {
+        if (prompt) {
+            throw CommandFailed.badInput("'-' would read the commands that follow; use --file or --hex here");
+        }
+        return io.in();
+    }
+
+    /** Prints an answer as one line of text or as JSON. Returns the exit status of success. */
+    public final int answer(String text, Supplier<ObjectNode> json) {
+        return print(() -> text + "\n", json);
+    }
+
+    /** Prints an answer of the cluster as one line of text or as JSON. Returns the exit status of success. */
+    public final int answer(String text, Message answer) {
+        return answer(text, () -> Json.of(answer));
+    }
+
+    /** Like {@link #answer(String, Supplier)}, for text with its own newlines. Creates only the form that it prints. */
+    public final int print(Supplier<String> text, Supplier<ObjectNode> json) {
+        printText(shown(text, json));
+        return ExitStatus.DONE;
+    }
+
+    /** Returns the answer in the output format of this command line: the text, or the JSON as one line. */
+    public final String shown(Supplier<String> text, Supplier<ObjectNode> json) {
+        return json() ? json.get() + "\n" : text.get();
+    }
+
+    /** Prints one line. Newlines in bytes are escaped; see {@link Values#onOneLine}. */
+    public final void printLine(Object... parts) {
+        for (Object part : parts) {
+            if (part instanceof ByteString bytes) {
+                printBytes(Values.onOneLine(bytes));
+            } else {
+                printText((String) part);
+            }
+        }
+        printText("\n");
+    }
+
+    /** Prints text that has its own newlines. */
+    public final void printText(String text) {
+        io.out().print(text);
+    }
+
+    public final void printJson(ObjectNode json) {
+        printText(json + "\n");
+    }
+
+    public final void printBytes(ByteString bytes) {
+        io.out().writeBytes(bytes.toByteArray());
+    }
+
+    /** Returns the error for a key that does not exist. If the output format is JSON, prints the answer first. */
+    public final CommandFailed notFound(String key, ObjectNode json) {
+        print(() -> "", () -> json);
+        return CommandFailed.notFound("key " + Values.quoted(key) + " not found");
+    }
+
+    /** Prints a warning or an error on stderr, in one line. The command continues. */
+    public final void complain(String sentence) {
+        io.err().println(spec.qualifiedName() + ": " + sentence);
+    }
+
+    /** Like {@link #complain(String)}. Returns the exit status for the failure. */
+    public final int complain(String about, AittaException failure) {
+        complain(about + ": " + CommandFailed.describe(failure));
+        return ExitStatus.of(failure);
+    }
+
+    public final AittaClient client() {
+        return clients.of(common().parsedEndpoints(), common().login());
+    }
+}

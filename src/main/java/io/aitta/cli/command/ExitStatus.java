@@ -1,0 +1,31 @@
+package io.aitta.cli.command;
+
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.client.AittaException.Refused;
+
+/** The exit statuses of all commands. A higher number is worse. A command with many results returns the highest. */
+public final class ExitStatus {
+    public static final int DONE = 0;
+    public static final int NOT_FOUND = 1;
+    public static final int BAD_INPUT = 2;
+    public static final int REFUSED_OR_UNAVAILABLE = 3;
+    public static final int OUTCOME_UNKNOWN = 4;
+
+    /** Ended by Ctrl-C. Shells use the same number. */
+    public static final int INTERRUPTED = 130;
+
+    /** Ended because the program that reads the output has ended. Shells use the same number. */
+    public static final int READER_GONE = 141;
+
+    private ExitStatus() {}
+
+    public static int of(AittaException failure) {
+        if (failure instanceof OutcomeUnknown) {
+            return OUTCOME_UNKNOWN;
+        }
+        return failure instanceof Refused refused && refused.kind() == Refused.Kind.BAD_INPUT
+                ? BAD_INPUT
+                : REFUSED_OR_UNAVAILABLE;
+    }
+}

@@ -1,0 +1,31 @@
+package io.aitta.cli.command;
+
+/** Checks numbers and times that users give, before anything is sent to a cluster. */
+public final class Numbers {
+    public static final int MAX_PARTITIONS = 4_096;
+    public static final int MAX_REPLICAS = 7;
+
+    private Numbers() {}
+
+    /**
+     * Checks the bounds of a number.
+     *
+     * @param name the name of the number in the error message, such as {@code --limit}
+     * @throws CommandFailed if the number is below {@code least} or above {@code most}
+     */
+    public static void checkWithin(String name, long number, long least, long most) {
+        if (number < least || number > most) {
+            throw CommandFailed.badInput(name + " must be " + least + " to " + most + ", not " + number);
+        }
+    }
+
+    /**
+     * Returns the number of a partition.
+     *
+     * @throws CommandFailed if no table can have such a partition
+     */
+    public static int partition(int number) {
+        checkWithin("PARTITION", number, 0, MAX_PARTITIONS - 1);
+        return number;
+    }
+}

@@ -1,0 +1,86 @@
+package io.aitta.cli.command;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+
+/**
+ * Splits a line into words as a shell does. Blanks separate words, unless they are in single or double quotes or after a
+ * backslash. Within double quotes, a backslash escapes only a double quote and a backslash. A line that begins with # is a
+ * comment.
+ */
+public final class ShellWords {
+    private static final Pattern PLAIN = Pattern.compile("[A-Za-z0-9_./:,@%+=-]+");
+
+    private final String line;
+    private final List<String> words = new ArrayList<>();
+    /** The word so far; null between words, so that '' counts as a word. */
+    private StringBuilder word;
+
+    private int at;
+
+    private ShellWords(String line) {
+        this.line = line;
+    }
+
+    /** Splits a line into words. A blank line or a comment has none. Fails with bad input if a quote is not closed. */
+    public static List<String> of(String line) {
+        return line.strip().startsWith("#") ? List.of() : new ShellWords(line).split();
+    }
+
+    /** Quotes a word so that a shell and this class read it back. */
+    public static String quoted(String word) {
+        return PLAIN.matcher(word).matches() ? word : "'" + word.replace("'", "'\\''") + "'";
+    }
+
+    private List<String> split() {
+        while (at < line.length()) {
+            char c = line.charAt(at++);
+            if (Character.isWhitespace(c)) {
+                endWord();
+            } else if (c == '\'' || c == '"') {
+                quoted(c);
+            } else if (c == '\\') {
+                inWord().append(escaped());
+            } else {
+                inWord().append(c);
+            }
+        }
+        endWord();
+        return words;
+    }
+
+    private void quoted(char quote) {
+        StringBuilder target = inWord();
+        while (at < line.length()) {
+            char c = line.charAt(at++);
+            if (c == quote) {
+                return;
+            }
+            boolean escape = quote == '"' && c == '\\' && at < line.length() && "\"\\".indexOf(line.charAt(at)) >= 0;
+            target.append(escape ? line.charAt(at++) : c);
+        }
+        throw CommandFailed.badInput("a quote (" + quote + ") is not closed");
+    }
+
+    private char escaped() {
+        if (at == line.length()) {
+            throw CommandFailed.badInput("the line ends with a backslash; write \\\\ for the character itself");
+        }
+        return line.charAt(at++);
+    }
+
+    private StringBuilder inWord() {
+        if (word == null) {
+            word = new StringBuilder();
+        }
+        return word;
+    }
+
+    private void endWord() {
+        if (word != null) {
+            words.add(word.toString());
+            word = null;
+        }
+    }
+}

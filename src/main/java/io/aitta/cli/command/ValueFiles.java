@@ -1,0 +1,63 @@
+package io.aitta.cli.command;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+
+/** Reads and writes values in files, and reads them from pipes. */
+public final class ValueFiles {
+    /** The maximum number of bytes that are read for a value. The cluster's limit is lower. */
+    public static final int MAX_BYTES = 16 * 1024 * 1024;
+
+    private ValueFiles() {}
+
+    /** Describes an error with a file, because Java's message is often only its name. */
+    public static String why(IOException failure) {
+        if (failure instanceof NoSuchFileException missing) {
+            return "there is no " + Values.quoted(missing.getFile());
+        }
+        if (failure instanceof AccessDeniedException denied) {
+            return "the permission for " + Values.quoted(denied.getFile()) + " is missing";
+        }
+        if (failure instanceof FileSystemException named && named.getReason() == null) {
+            return Values.quoted(named.getFile()) + " is in the way";
+        }
+        return String.valueOf(failure.getMessage());
+    }
+
+    public static ByteString read(Path file) {
+        try (InputStream in = Files.newInputStream(file)) {
+            return read(in, "file " + Values.quoted(file.toString()));
+        } catch (NoSuchFileException e) {
+            throw CommandFailed.badInput("there is no file " + Values.quoted(file.toString()));
+        } catch (IOException e) {
+            throw CommandFailed.badInput("file " + Values.quoted(file.toString()) + " cannot be read: " + why(e));
+        }
+    }
+
+    public static ByteString read(InputStream in, String name) {
+        try {
+            byte[] bytes = in.readNBytes(MAX_BYTES + 1);
+            if (bytes.length > MAX_BYTES) {
+                throw CommandFailed.badInput(
+                        name + " holds more than 16 MiB; values are much smaller, see aitta.limits.value-bytes");
+            }
+            return ByteString.copyFrom(bytes);
+        } catch (IOException e) {
+            throw CommandFailed.badInput(name + " cannot be read: " + e.getMessage());
+        }
+    }
+
+    public static void write(Path file, ByteString value) {
+        try {
+            Files.write(file, value.toByteArray());
+        } catch (IOException e) {
+            throw CommandFailed.badInput("file " + Values.quoted(file.toString()) + " cannot be written: " + why(e));
+        }
+    }
+}

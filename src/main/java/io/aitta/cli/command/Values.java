@@ -1,0 +1,117 @@
+package io.aitta.cli.command;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
+import io.aitta.client.VersionedValue;
+import java.util.Base64;
+import java.util.HexFormat;
+
+/** Converts values to text and back. */
+public final class Values {
+    private Values() {}
+
+    public static ByteString utf8(String text) {
+        return ByteString.copyFromUtf8(text);
+    }
+
+    /** Returns the bytes of an argument. */
+    public static ByteString parse(String text, boolean hex) {
+        return hex ? parseHex(text) : utf8(text);
+    }
+
+    /** Reads hex digits. Blanks around them are ignored. */
+    public static ByteString parseHex(String text) {
+        String digits = text.strip();
+        if (digits.length() % 2 != 0) {
+            throw CommandFailed.badInput("--hex needs an even number of hex digits, but " + quoted(digits) + " has "
+                    + digits.length() + "; write a leading 0 if one is missing");
+        }
+        try {
+            return ByteString.copyFrom(HexFormat.of().parseHex(digits));
+        } catch (IllegalArgumentException e) {
+            throw CommandFailed.badInput("--hex takes the digits 0-9 and a-f only, not " + quoted(digits));
+        }
+    }
+
+    public static ByteString shown(ByteString value, boolean hex) {
+        return hex ? utf8(HexFormat.of().formatHex(value.toByteArray())) : value;
+    }
+
+    /** Writes a value in one line: backslash, tab, newline and carriage return are escaped as in C. */
+    static ByteString onOneLine(ByteString value) {
+        var line = ByteString.newOutput(value.size());
+        for (byte b : value) {
+            switch (b) {
+                case '\\' -> escape(line, '\\');
+                case '\t' -> escape(line, 't');
+                case '\n' -> escape(line, 'n');
+                case '\r' -> escape(line, 'r');
+                default -> line.write(b);
+            }
+        }
+        return line.toByteString();
+    }
+
+    private static void escape(ByteString.Output line, char letter) {
+        line.write('\\');
+        line.write(letter);
+    }
+
+    /** Adds {@code value} and {@code encoding}: utf-8, hex if asked for, or base64 for what is not UTF-8. */
+    public static void put(ObjectNode json, ByteString value, boolean hex) {
+        if (hex) {
+            json.put("value", shown(value, true).toStringUtf8()).put("encoding", "hex");
+        } else if (value.isValidUtf8()) {
+            json.put("value", value.toStringUtf8()).put("encoding", "utf-8");
+        } else {
+            json.put("value", Base64.getEncoder().encodeToString(value.toByteArray()))
+                    .put("encoding", "base64");
+        }
+    }
+
+    /** Adds a value, its version, and its remaining time to live if it expires. */
+    public static ObjectNode put(ObjectNode json, VersionedValue value, boolean hex) {
+        put(json, value.bytes(), hex);
+        json.put("version", value.version());
+        value.timeToLive().ifPresent(rest -> json.put("remaining_millis", rest.toMillis()));
+        return json;
+    }
+
+    /** Adds a key. If it is not UTF-8, it is in base64, and a field such as {@code key_encoding} says so. */
+    public static void putKey(ObjectNode json, String field, ByteString key) {
+        if (key.isValidUtf8()) {
+            json.put(field, key.toStringUtf8());
+        } else {
+            json.put(field, Base64.getEncoder().encodeToString(key.toByteArray()))
+                    .put(field + "_encoding", "base64");
+        }
+    }
+
+    /** Writes a token or cursor with characters that need no quotes in a shell. */
+    public static String ofToken(ByteString token) {
+        return Base64.getUrlEncoder().withoutPadding().encodeToString(token.toByteArray());
+    }
+
+    /**
+     * Decodes a token or cursor from the text that {@link #ofToken} returned.
+     *
+     * @param text null: an empty token
+     * @throws IllegalArgumentException if the text is not valid base64
+     */
+    public static ByteString token(String text) {
+        return text == null
+                ? ByteString.EMPTY
+                : ByteString.copyFrom(Base64.getUrlDecoder().decode(text));
+    }
+
+    /** Returns a number of things, such as {@code 1 node} or {@code 3 nodes}. */
+    public static String counted(long count, String what) {
+        return count + " " + what + (count == 1 ? "" : "s");
+    }
+
+    /** Puts text in quotes for a message, and shortens it. */
+    public static String quoted(String text) {
+        int most = 40;
+        return "'" + (text.length() <= most ? text : text.substring(0, most) + "...") + "'";
+    }
+}

@@ -1,0 +1,108 @@
+package io.aitta.cli.keys;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.client.Condition;
+import io.aitta.client.VersionedValue;
+import java.util.LinkedHashMap;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import picocli.CommandLine.Option;
+
+/** The options for the condition of a write. */
+final class ConditionMixin {
+    @Option(names = "--if-absent", description = "Only if the key has no value.")
+    private boolean absent;
+
+    @Option(names = "--if-present", description = "Only if the key has a value.")
+    private boolean present;
+
+    @Option(
+            names = "--if-version",
+            paramLabel = "N",
+            description = "Only if the key has this version, as 'get -o json' shows it; 0: no value.")
+    private Long version;
+
+    @Option(names = "--if-value", paramLabel = "V", description = "Only if the key has this value, as UTF-8.")
+    private String value;
+
+    @Option(names = "--previous", description = "Also print the value before.")
+    private boolean previous;
+
+    /** Returns the condition; empty if none was given. */
+    Optional<Condition> condition() {
+        var given = new LinkedHashMap<String, Condition>();
+        if (absent) {
+            given.put("--if-absent", Condition.absent());
+        }
+        if (present) {
+            given.put("--if-present", Condition.present());
+        }
+        if (version != null) {
+            given.put("--if-version", version(version));
+        }
+        if (value != null) {
+            given.put("--if-value", Condition.hasValue(value));
+        }
+        if (given.size() > 1) {
+            throw CommandFailed.badInput("give one condition, not both "
+                    + given.keySet().stream().limit(2).collect(Collectors.joining(" and "))
+                    + "; 'aitta txn' takes several");
+        }
+        return given.values().stream().findFirst();
+    }
+
+    /** Makes the condition for a version, and refuses negative versions. */
+    static Condition version(long version) {
+        if (version < 0) {
+            throw CommandFailed.badInput("a version is 0 (no value) or more, not " + version);
+        }
+        return Condition.hasVersion(version);
+    }
+
+    boolean wantsPrevious() {
+        return previous;
+    }
+
+    /** Refuses --previous together with --ack fast, which does not wait for the result. */
+    void checkWith(WriteMixin writes) {
+        if (writes.isFast() && previous) {
+            throw CommandFailed.badInput(
+                    "--previous does not go with --ack fast, which does not wait for the result of the write");
+        }
+    }
+
+    /**
+     * Reports a write with these options.
+     *
+     * @param done the line for a write that was applied
+     * @param json has {@code key}, {@code applied} and the {@code version} of the key
+     * @param before the value before, if it was asked for
+     */
+    int report(CliCommand command, String done, ObjectNode json, Optional<VersionedValue> before) {
+        boolean applied = json.get("applied").booleanValue();
+        if (previous) {
+            json.set(
+                    "previous",
+                    before.map(value -> Values.put(Json.object(), value, false)).orElse(null));
+        }
+        command.print(() -> applied ? done + "\n" : "", () -> json);
+        if (previous && !command.json()) {
+            command.printLine(
+                    before.isPresent() ? "previous: " : "previous (none)",
+                    before.map(VersionedValue::bytes).orElse(ByteString.EMPTY));
+        }
+        if (applied) {
+            return ExitStatus.DONE;
+        }
+        long version = json.get("version").longValue();
+        String state = version == 0 ? "has no value" : "has version " + version;
+        throw CommandFailed.notFound("the condition does not hold, nothing happened: key "
+                + Values.quoted(json.get("key").textValue()) + " " + state);
+    }
+}

@@ -1,0 +1,140 @@
+package io.aitta.cli.keys;
+
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Interrupts;
+import io.aitta.cli.command.ValueFiles;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaTable;
+import io.aitta.client.KeyRange;
+import io.aitta.client.ScanOptions;
+import io.aitta.transfer.ExportFile;
+import io.aitta.transfer.RowFormat;
+import io.aitta.transfer.TableExport;
+import io.aitta.transfer.Transferred;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.atomic.AtomicReference;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Writes the keys of a table into a file. */
+@Command(
+        name = "export",
+        description = {
+            "Exports the keys and values of a table to a file, with their remaining times to live.",
+            "A row has the fields key, key_encoding, value, encoding and remaining_millis. Keys and "
+                    + "values that are not UTF-8 are in base64. Each partition is exported from a snapshot, one "
+                    + "partition after the other. Keys that exist all the time are exported exactly once.",
+            "FILE.progress records the progress, and --resume continues from there after an "
+                    + "interruption. A FILE without FILE.progress is complete."
+        },
+        footerHeading = "JSON: {\"rows\",\"bytes\",\"complete\"}; with - only the rows are printed",
+        footer = {
+            "  aitta export backup.jsonl",
+            "  aitta export backup.jsonl --resume",
+            "  aitta -t users export users.csv --prefix user:",
+            "  aitta export - --format csv | gzip > backup.csv.gz"
+        })
+final class ExportCommand extends CliCommand {
+    @Mixin
+    private TransferMixin transfer;
+
+    @Option(names = "--prefix", paramLabel = "P", description = "Only keys that begin with this.")
+    private String prefix;
+
+    @Option(names = "--tag", paramLabel = "T", description = "Only keys with this hash tag, without its braces.")
+    private String tag;
+
+    @Option(names = "--overwrite", description = "Replace FILE if it exists.")
+    private boolean overwrite;
+
+    @Mixin
+    private ReadMixin reads;
+
+    @Override
+    public Integer call() {
+        RowFormat format = transfer.format();
+        boolean resume = transfer.resume();
+        try (ExportFile file = open(format, resume)) {
+            return file == null ? nothingToResume() : run(format, file);
+        } catch (IOException e) {
+            throw CommandFailed.badInput(
+                    "file " + Values.quoted(transfer.name()) + " cannot be written: " + ValueFiles.why(e));
+        }
+    }
+
+    private ExportFile open(RowFormat format, boolean resume) throws IOException {
+        if (transfer.isPipe()) {
+            return ExportFile.to(io().out());
+        }
+        Path path = transfer.path();
+        String what = what(format);
+        if (resume) {
+            var before = ExportFile.resume(path, what);
+            if (before.isPresent() || Files.exists(path)) {
+                return before.orElse(null);
+            }
+        } else if (Files.exists(path) && !overwrite) {
+            throw CommandFailed.badInput("file " + Values.quoted(transfer.name())
+                    + " exists already; add --overwrite to replace it, or --resume to continue it");
+        }
+        return ExportFile.begin(path, what);
+    }
+
+    /** The settings that must not change when an export is resumed. */
+    private String what(RowFormat format) {
+        return format.word() + " of table " + common().table()
+                + (prefix == null ? "" : ", prefix " + prefix)
+                + (tag == null ? "" : ", tag " + tag);
+    }
+
+    private int nothingToResume() {
+        complain("file " + Values.quoted(transfer.name()) + " is complete; there is nothing to resume");
+        return ExitStatus.DONE;
+    }
+
+    private int run(RowFormat format, ExportFile file) throws IOException {
+        AittaTable table = reads.over(table());
+        KeyRange range = range();
+        var progress = transfer.progress(io());
+        var last = new AtomicReference<>(new Transferred(0, 0));
+        var export = new TableExport(
+                cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor), format, file, now -> {
+                    last.set(now);
+                    progress.update(now.rows(), now.bytes(), 0, 0);
+                });
+        try (progress;
+                var interrupts = Interrupts.onCtrlC(export::stop)) {
+            boolean whole = export.run();
+            progress.end(last.get().rows(), last.get().bytes());
+            report(last.get(), whole);
+            return whole ? ExitStatus.DONE : ExitStatus.REFUSED_OR_UNAVAILABLE;
+        } catch (AittaException e) {
+            throw transfer.isPipe() || e.reason().equals("TABLE_NOT_FOUND")
+                    ? e
+                    : new CommandFailed(ExitStatus.of(e), CommandFailed.describe(e) + "; --resume continues from here");
+        }
+    }
+
+    private void report(Transferred end, boolean whole) {
+        if (!whole) {
+            complain(transfer.stoppedAfter(end.rows()));
+        }
+        if (transfer.isPipe()) {
+            return;
+        }
+        print(() -> whole ? "exported " + end.rows() + " rows, " + end.bytes() + " bytes\n" : "", () -> Json.of(end)
+                .put("complete", whole));
+    }
+
+    private KeyRange range() {
+        KeyRange range = prefix == null ? KeyRange.all() : KeyRange.ofPrefix(prefix);
+        return tag == null ? range : range.withTag(Values.utf8(tag));
+    }
+}

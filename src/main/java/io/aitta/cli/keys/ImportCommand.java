@@ -1,0 +1,175 @@
+package io.aitta.cli.keys;
+
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Interrupts;
+import io.aitta.cli.command.ValueFiles;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.client.AittaTable;
+import io.aitta.client.Condition;
+import io.aitta.client.SetOptions;
+import io.aitta.client.SetResult;
+import io.aitta.transfer.ExportFile;
+import io.aitta.transfer.Row;
+import io.aitta.transfer.RowFormat;
+import io.aitta.transfer.TableImport;
+import io.aitta.transfer.TableImport.Failure;
+import java.io.BufferedInputStream;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletionStage;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Writes the rows of a file into a table. */
+@Command(
+        name = "import",
+        description = {
+            "Imports rows from a file, as 'export' writes them, into a table.",
+            "A row needs a key and a value. Their encoding is utf-8 (the default) or base64. With "
+                    + "remaining_millis the key expires after that time, without it never. Keys that are not in "
+                    + "the file stay as they are.",
+            "FILE.import.progress records the progress, and --resume continues from there. It may write "
+                    + "a few rows again, which does no harm."
+        },
+        footerHeading = "JSON: {\"rows\",\"written\",\"kept\",\"failed\",\"complete\"}",
+        footer = {
+            "  aitta import backup.jsonl",
+            "  aitta -t users import users.csv --on-error skip",
+            "  aitta import backup.jsonl --resume",
+            "  gunzip < backup.csv.gz | aitta import - --format csv --if-absent"
+        })
+final class ImportCommand extends CliCommand {
+    @Mixin
+    private TransferMixin transfer;
+
+    @Option(
+            names = "--on-error",
+            paramLabel = "stop|skip",
+            description = "What to do if a row cannot be imported (default: stop).")
+    private String onError = "stop";
+
+    @Option(names = "--if-absent", description = "Keep the values of existing keys.")
+    private boolean ifAbsent;
+
+    private int worst = ExitStatus.DONE;
+    private CountingStream read;
+
+    @Override
+    public Integer call() {
+        RowFormat format = transfer.format();
+        boolean resume = transfer.resume();
+        if (!onError.equals("stop") && !onError.equals("skip")) {
+            throw CommandFailed.badInput("--on-error is stop or skip, not " + Values.quoted(onError));
+        }
+        try (InputStream in = open()) {
+            return run(in, format, resume);
+        } catch (IOException e) {
+            throw CommandFailed.badInput(transfer.name() + ": " + ValueFiles.why(e));
+        }
+    }
+
+    private InputStream open() throws IOException {
+        if (transfer.isPipe()) {
+            return stdin();
+        }
+        Path path = transfer.path();
+        if (!Files.isReadable(path) || Files.isDirectory(path)) {
+            throw CommandFailed.badInput("there is no file " + Values.quoted(transfer.name()) + " that can be read");
+        }
+        if (Files.exists(ExportFile.sidecarOf(path))) {
+            throw CommandFailed.badInput(
+                    Values.quoted(ExportFile.sidecarOf(path).toString())
+                            + " says that the export of this file has not ended; end it with 'export --resume', or remove that file");
+        }
+        return Files.newInputStream(path);
+    }
+
+    private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
+        AittaTable table = table();
+        var progress = transfer.progress(io());
+        Optional<Path> sidecar =
+                transfer.isPipe() ? Optional.empty() : Optional.of(TableImport.sidecarOf(transfer.path()));
+        long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
+        read = new CountingStream(in);
+        var work = new TableImport(
+                row -> write(table, row),
+                onError.equals("skip"),
+                sidecar,
+                "table " + common().table(),
+                this::failed,
+                rows -> progress.update(rows, read.bytes, read.bytes, size));
+        try (progress;
+                var interrupts = Interrupts.onCtrlC(work::stop)) {
+            var result = work.run(new BufferedInputStream(read, 1 << 16), format, resume);
+            progress.end(result.rows(), read.bytes);
+            return report(result);
+        } catch (OutcomeUnknown interrupted) {
+            throw transfer.isPipe()
+                    ? interrupted
+                    : new CommandFailed(
+                            ExitStatus.of(interrupted),
+                            CommandFailed.describe(interrupted) + "; --resume continues from here");
+        }
+    }
+
+    private CompletionStage<Boolean> write(AittaTable table, Row row) {
+        var options = row.remainingMillis().isPresent()
+                ? SetOptions.DEFAULT.expiringAfter(
+                        Duration.ofMillis(row.remainingMillis().getAsLong()))
+                : SetOptions.DEFAULT.neverExpiring();
+        return table.set(row.key(), row.value(), ifAbsent ? options.onlyIf(Condition.absent()) : options)
+                .thenApply(SetResult::applied);
+    }
+
+    private void failed(Failure failure) {
+        String where = transfer.name() + ":" + failure.line() + ": ";
+        complain(where + failure.failure().map(CommandFailed::describe).orElse(failure.problem()));
+        worst = Math.max(worst, failure.failure().map(ExitStatus::of).orElse(ExitStatus.BAD_INPUT));
+    }
+
+    private int report(TableImport.Result result) {
+        if (!result.complete()) {
+            complain(transfer.stoppedAfter(result.rows()));
+            worst = Math.max(worst, result.failed() > 0 ? worst : ExitStatus.REFUSED_OR_UNAVAILABLE);
+        }
+        answer(
+                "imported " + result.written() + " rows"
+                        + (result.kept() > 0 ? ", kept " + result.kept() : "")
+                        + (result.failed() > 0 ? ", failed " + result.failed() : ""),
+                () -> Json.of(result));
+        return worst;
+    }
+
+    /** Counts the bytes that were read from a file. Not thread-safe. */
+    private static final class CountingStream extends FilterInputStream {
+        private long bytes;
+
+        CountingStream(InputStream in) {
+            super(in);
+        }
+
+        @Override
+        public int read() throws IOException {
+            int one = super.read();
+            bytes += one < 0 ? 0 : 1;
+            return one;
+        }
+
+        @Override
+        public int read(byte[] buffer, int from, int length) throws IOException {
+            int count = super.read(buffer, from, length);
+            bytes += Math.max(0, count);
+            return count;
+        }
+    }
+}

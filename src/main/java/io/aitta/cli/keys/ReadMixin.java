@@ -1,0 +1,55 @@
+package io.aitta.cli.keys;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Values;
+import io.aitta.client.AittaTable;
+import io.aitta.client.Consistency;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/** The options of all commands that read keys. */
+public final class ReadMixin {
+    /** The possible values of {@code --consistency}. */
+    static final class Levels extends ArrayList<String> {
+        Levels() {
+            super(List.of("strong", "session", "eventual", "default"));
+        }
+    }
+
+    @Option(
+            names = "--consistency",
+            paramLabel = "LEVEL",
+            completionCandidates = Levels.class,
+            description = "Which writes the read sees: strong (all that were acknowledged before it began), session "
+                    + "(all that this client has seen), eventual (those that the nearest replica has) or default "
+                    + "(the table's default).")
+    private String consistency;
+
+    @Option(
+            names = "--max-staleness",
+            paramLabel = "TIME",
+            description = "With eventual: see at least all writes that were acknowledged this long ago.")
+    private Duration maxStaleness;
+
+    public AittaTable over(AittaTable table) {
+        return table.withConsistency(consistency());
+    }
+
+    private Consistency consistency() {
+        String level = consistency == null ? "default" : consistency;
+        if (maxStaleness != null && !level.equals("eventual")) {
+            throw CommandFailed.badInput("--max-staleness goes with --consistency eventual, not " + level);
+        }
+        return switch (level) {
+            case "default" -> Consistency.TABLE_DEFAULT;
+            case "eventual" -> maxStaleness == null ? Consistency.eventual() : Consistency.eventual(maxStaleness);
+            case "strong" -> Consistency.STRONG;
+            case "session" -> Consistency.SESSION;
+            default ->
+                throw CommandFailed.badInput(
+                        "--consistency is one of strong, session, eventual or default, not " + Values.quoted(level));
+        };
+    }
+}

@@ -1,0 +1,73 @@
+package io.aitta.cli.keys;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.IoStreams;
+import io.aitta.cli.command.TransferProgress;
+import io.aitta.cli.command.Values;
+import io.aitta.transfer.RowFormat;
+import java.nio.file.Path;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The file and the format of {@code export} and {@code import}. */
+final class TransferMixin {
+    /** The name that stands for a pipe. */
+    private static final String PIPE = "-";
+
+    @Parameters(paramLabel = "FILE", description = "The file; - is a pipe: standard output or input.")
+    private String file;
+
+    @Option(
+            names = "--format",
+            paramLabel = "F",
+            description = "jsonl (a JSON object in each line) or csv (RFC 4180, with a header line). The default "
+                    + "follows from the name of the file: .jsonl, .ndjson, .json or .csv.")
+    private String format;
+
+    @Option(names = "--resume", description = "Continue the same command after it was interrupted.")
+    private boolean resume;
+
+    @Mixin
+    private TransferProgress.ProgressMixin progress;
+
+    boolean isPipe() {
+        return file.equals(PIPE);
+    }
+
+    /** Returns the path of the file. A pipe has none. */
+    Path path() {
+        return Path.of(file);
+    }
+
+    String name() {
+        return file;
+    }
+
+    boolean resume() {
+        if (resume && isPipe()) {
+            throw CommandFailed.badInput("--resume needs a file; a pipe cannot be resumed");
+        }
+        return resume;
+    }
+
+    /** Says that not all rows were transferred, and what to do. */
+    String stoppedAfter(long rows) {
+        return "stopped after " + rows + " rows" + (isPipe() ? "" : "; --resume continues from here");
+    }
+
+    RowFormat format() {
+        if (format != null) {
+            return RowFormat.named(format)
+                    .orElseThrow(
+                            () -> CommandFailed.badInput("--format is jsonl or csv, not " + Values.quoted(format)));
+        }
+        return RowFormat.ofFile(file)
+                .orElseThrow(() -> CommandFailed.badInput("the name " + Values.quoted(file)
+                        + " does not show the format; add --format jsonl or --format csv"));
+    }
+
+    TransferProgress progress(IoStreams io) {
+        return progress.begin(io);
+    }
+}

@@ -1,0 +1,167 @@
+package io.aitta.cli.keys;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.protobuf.ByteString;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Interrupts;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.client.AittaException;
+import io.aitta.client.Change;
+import io.aitta.client.ChangeFeed;
+import io.aitta.client.WatchTarget;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Prints changes as they happen. */
+@Command(
+        name = "watch",
+        description = {
+            "Prints the changes of a table as they happen, until Ctrl-C.",
+            "Each change is printed at least once, and those of one key in their order, even if nodes "
+                    + "fail. A line has the kind (set, delete, expired, expiry_changed, range_deleted, "
+                    + "fields_changed), the key, the version and, after a set, the value, with tabs between them.",
+            "At the end a token is printed on stderr. --from-token continues there, and may repeat a few "
+                    + "changes. A token that is too old is refused, and the error has the oldest one that works. "
+                    + "Tokens of another cluster are refused, even if this one was restored from its backup."
+        },
+        footerHeading =
+                """
+        JSON: a line for each change: {"kind","key","key_encoding","value","encoding","version","expires_at_millis",
+          "to","ordered_at_millis","partition","index","token"}, those that apply
+        """,
+        footer = {
+            "  aitta watch                              all of the table",
+            "  aitta watch greeting",
+            "  aitta watch --prefix user: -o json",
+            "  aitta watch greeting --limit 1           waits for the next change",
+            "  aitta watch --from-token CAMaBggBEAUY"
+        })
+final class WatchCommand extends CliCommand {
+    /** The interval at which Ctrl-C is checked. */
+    private static final Duration STOP_CHECK_INTERVAL = Duration.ofMillis(100);
+
+    @Parameters(arity = "0..1", paramLabel = "KEY", description = "The key (default: all keys).")
+    private String key;
+
+    @Option(names = "--prefix", paramLabel = "P", description = "All keys that begin with this.")
+    private String prefix;
+
+    @Option(
+            names = "--from-token",
+            paramLabel = "TOKEN",
+            description = "Continue after a watch of the same keys that printed this token.")
+    private String token;
+
+    @Option(names = "--limit", paramLabel = "N", description = "End after this number of changes.")
+    private Long limit;
+
+    private final AtomicBoolean stopped = new AtomicBoolean();
+
+    @Override
+    public Integer call() {
+        WatchTarget target = target();
+        ByteString from = token();
+        if (limit != null && limit < 1) {
+            throw CommandFailed.badInput("--limit must be at least 1, not " + limit);
+        }
+        try (var interrupts = Interrupts.onCtrlC(() -> stopped.set(true));
+                ChangeFeed feed = table().watch(target, from)) {
+            boolean refused = false;
+            try {
+                follow(feed);
+            } catch (AittaException.Refused e) {
+                refused = true;
+                throw e;
+            } finally {
+                io().out().flush();
+                if (!refused && !feed.token().isEmpty()) {
+                    complain("go on with --from-token " + Values.ofToken(feed.token()));
+                }
+            }
+            return ExitStatus.DONE;
+        } catch (AittaException.Refused e) {
+            ByteString oldest = e.oldestToken();
+            throw oldest.isEmpty()
+                    ? e
+                    : new CommandFailed(
+                            ExitStatus.of(e),
+                            CommandFailed.describe(e) + "; the oldest is --from-token " + Values.ofToken(oldest));
+        }
+    }
+
+    private void follow(ChangeFeed feed) {
+        long left = limit == null ? Long.MAX_VALUE : limit;
+        while (left > 0 && !stopped.get()) {
+            Optional<Change> change = feed.poll(STOP_CHECK_INTERVAL);
+            if (change.isPresent()) {
+                left--;
+                print(change.get(), feed.token());
+            } else {
+                // Flush only when no further change is waiting: users see changes immediately, and many go out
+                // together.
+                io().out().flush();
+            }
+        }
+    }
+
+    private void print(Change change, ByteString after) {
+        if (json()) {
+            printJson(json(change, after));
+            return;
+        }
+        boolean hasValue = change.kind() == Change.Kind.SET;
+        printLine(
+                word(change) + "\t",
+                change.key(),
+                "\t" + change.version() + (hasValue ? "\t" : ""),
+                hasValue ? change.value() : ByteString.EMPTY);
+    }
+
+    private static ObjectNode json(Change change, ByteString after) {
+        ObjectNode json = Json.object().put("kind", word(change));
+        Values.putKey(json, "key", change.key());
+        if (change.kind() == Change.Kind.SET) {
+            Values.put(json, change.value(), false);
+        }
+        json.put("version", change.version());
+        change.expiresAt().ifPresent(at -> json.put("expires_at_millis", at.toEpochMilli()));
+        if (change.kind() == Change.Kind.RANGE_DELETED) {
+            Values.putKey(json, "to", change.to());
+        }
+        return json.put("ordered_at_millis", change.orderedAt().toEpochMilli())
+                .put("partition", change.partition())
+                .put("index", change.index())
+                .put("token", Values.ofToken(after));
+    }
+
+    private static String word(Change change) {
+        return change.kind().name().toLowerCase(Locale.ROOT);
+    }
+
+    private ByteString token() {
+        try {
+            return Values.token(token);
+        } catch (IllegalArgumentException e) {
+            throw CommandFailed.badInput(
+                    "--from-token takes what a watch printed at its end, not " + Values.quoted(token));
+        }
+    }
+
+    private WatchTarget target() {
+        if (key != null && prefix != null) {
+            throw CommandFailed.badInput("give either a KEY or --prefix, not both");
+        }
+        if (key != null) {
+            return WatchTarget.key(key);
+        }
+        return prefix == null ? WatchTarget.table() : WatchTarget.prefix(prefix);
+    }
+}

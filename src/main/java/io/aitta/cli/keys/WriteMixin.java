@@ -1,0 +1,80 @@
+package io.aitta.cli.keys;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Json;
+import io.aitta.client.Acknowledgement;
+import io.aitta.client.AittaTable;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/** The options of all commands that write keys. */
+public final class WriteMixin {
+    /** The possible values of {@code --ack}. */
+    static final class Moments extends ArrayList<String> {
+        Moments() {
+            super(List.of("quorum", "fast"));
+        }
+    }
+
+    @Option(
+            names = "--ack",
+            paramLabel = "WHEN",
+            completionCandidates = Moments.class,
+            description = "When the write is acknowledged: quorum (a majority has it on disk; the default) or fast "
+                    + "(only the primary has it: it MAY BE LOST if the primary fails, and its result is not "
+                    + "printed).")
+    private String acknowledgement;
+
+    public AittaTable over(AittaTable table) {
+        return table.withAcknowledgement(isFast() ? Acknowledgement.FAST : Acknowledgement.QUORUM);
+    }
+
+    /** Returns whether the write is answered before its result is known. */
+    public boolean isFast() {
+        if (acknowledgement == null || acknowledgement.equals("quorum")) {
+            return false;
+        }
+        if (acknowledgement.equals("fast")) {
+            return true;
+        }
+        throw CommandFailed.badInput("--ack is quorum or fast, not " + Values.quoted(acknowledgement));
+    }
+
+    /** Reports a write with {@code --ack fast}, whose result is unknown. */
+    int sent(CliCommand command, ObjectNode json) {
+        return command.answer("SENT", () -> json.put("sent", true));
+    }
+
+    /** Reports a write that has no result. */
+    int done(CliCommand command) {
+        return isFast()
+                ? sent(command, Json.object())
+                : command.answer("OK", () -> Json.object().put("done", true));
+    }
+
+    /** Reports a write that changes a key only if it exists. */
+    int done(CliCommand command, String key, boolean existed) {
+        var json = Json.object().put("key", key);
+        if (isFast()) {
+            return sent(command, json);
+        }
+        json.put("existed", existed);
+        if (!existed) {
+            throw command.notFound(key, json);
+        }
+        return command.answer("OK", () -> json);
+    }
+
+    /** Reports a write whose result is a number, with its name in JSON. */
+    int number(CliCommand command, String key, long version, String name, long number) {
+        var json = Json.object().put("key", key);
+        return isFast()
+                ? sent(command, json)
+                : command.answer(Long.toString(number), () -> json.put("version", version)
+                        .put(name, number));
+    }
+}

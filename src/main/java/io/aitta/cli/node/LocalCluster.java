@@ -1,0 +1,217 @@
+package io.aitta.cli.node;
+
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ValueFiles;
+import io.aitta.client.Endpoint;
+import io.aitta.config.DataDirectory;
+import io.grpc.ManagedChannel;
+import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.grpc.health.v1.HealthGrpc;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import java.io.File;
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/**
+ * Runs nodes as processes on this machine, and stops them when this process ends: {@link #close()} does so normally, a
+ * shutdown hook after a signal, and the nodes themselves if this process was killed.
+ */
+public final class LocalCluster implements AutoCloseable {
+    private static final Duration STOP_LIMIT = Duration.ofSeconds(20);
+    private static final int LOG_TAIL_LINES = 20;
+    /**
+     * Makes a node ignore Ctrl-C, which a terminal sends to all of its processes. A Java VM goes on ignoring a
+     * signal that was ignored when it started.
+     */
+    private static final List<String> WITHOUT_CTRL_C =
+            List.of("/bin/sh", "-c", "trap '' INT; exec \"$@\"", "aitta-node");
+
+    private final List<NodePlan> plans;
+    private final Map<NodePlan, Process> processes = new LinkedHashMap<>();
+    private final Thread hook = new Thread(this::stop, "aitta-quickstart-stop");
+    private final Runnable afterwards;
+    private boolean stopped;
+
+    /** @param afterwards runs once, after all nodes have stopped */
+    public LocalCluster(List<NodePlan> plans, Runnable afterwards) {
+        this.plans = plans;
+        this.afterwards = afterwards;
+        Runtime.getRuntime().addShutdownHook(hook);
+    }
+
+    /** Fails if a port is in use. */
+    public static void checkPorts(List<NodePlan> plans) {
+        for (NodePlan node : plans) {
+            for (NodePlan.Port port : NodePlan.Port.values()) {
+                try {
+                    new ServerSocket(node.port(port), 1, InetAddress.getByName(NodePlan.HOST)).close();
+                } catch (IOException e) {
+                    throw CommandFailed.refused(
+                            "port " + node.port(port) + " (the " + port.use + " port of " + node.id()
+                                    + ") cannot be used: " + e.getMessage()
+                                    + "; stop the program that uses it, or choose other ports with --base-port");
+                }
+            }
+        }
+    }
+
+    /** Starts the nodes. Each gets its own command and its own arguments of {@code serve}. */
+    public synchronized void start(Function<NodePlan, List<String>> command) {
+        for (NodePlan node : plans) {
+            if (!stopped) {
+                start(node, command.apply(node));
+            }
+        }
+    }
+
+    private void start(NodePlan node, List<String> command) {
+        var words = new ArrayList<>(WITHOUT_CTRL_C);
+        words.addAll(command);
+        words.addAll(node.serveArguments(plans));
+        try {
+            Files.createDirectories(node.log().getParent(), DataDirectory.OF_OWNER);
+            Process process = new ProcessBuilder(words)
+                    .redirectErrorStream(true)
+                    .redirectOutput(Redirect.appendTo(node.log().toFile()))
+                    .redirectInput(Redirect.from(new File("/dev/null")))
+                    .start();
+            processes.put(node, process);
+        } catch (IOException e) {
+            throw CommandFailed.refused("node " + node.id() + " cannot be started: " + e.getMessage());
+        }
+    }
+
+    /**
+     * Waits until every node is serving. Fails if a node stops, or after the time limit. The error shows the end of the
+     * node's log.
+     */
+    public void awaitReady(Duration limit) throws InterruptedException {
+        long deadline = System.nanoTime() + limit.toNanos();
+        for (NodePlan node : plans) {
+            var channel = NettyChannelBuilder.forAddress(NodePlan.HOST, node.grpcPort())
+                    .usePlaintext()
+                    .build();
+            try {
+                while (!isServing(channel)) {
+                    checkAlive();
+                    if (System.nanoTime() > deadline) {
+                        throw notReady(node, "is not ready after " + limit.toSeconds() + " s");
+                    }
+                    Thread.sleep(100);
+                }
+            } finally {
+                channel.shutdownNow();
+            }
+        }
+    }
+
+    /** Asks a node's standard gRPC health service. Returns false if it does not answer within a second. */
+    private static boolean isServing(ManagedChannel channel) {
+        try {
+            channel.resetConnectBackoff();
+            var answer = HealthGrpc.newBlockingStub(channel)
+                    .withDeadlineAfter(1, TimeUnit.SECONDS)
+                    .check(HealthCheckRequest.getDefaultInstance());
+            return answer.getStatus() == ServingStatus.SERVING;
+        } catch (StatusRuntimeException e) {
+            return false; // not serving yet; the caller has a time limit
+        }
+    }
+
+    public List<Endpoint> endpoints() {
+        return plans.stream().map(NodePlan::endpoint).toList();
+    }
+
+    private synchronized void checkAlive() {
+        processes.forEach((node, process) -> {
+            if (!process.isAlive()) {
+                throw notReady(node, "stopped with exit code " + process.exitValue());
+            }
+        });
+    }
+
+    private static CommandFailed notReady(NodePlan node, String what) {
+        return CommandFailed.refused(
+                "node " + node.id() + " " + what + "; its log (" + node.log() + ") ends with:\n" + tail(node.log()));
+    }
+
+    private static String tail(Path log) {
+        try {
+            List<String> lines = new String(Files.readAllBytes(log), StandardCharsets.UTF_8)
+                    .lines()
+                    .toList();
+            if (lines.isEmpty()) {
+                return "  (nothing yet; this machine may be very busy)";
+            }
+            return lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size()).stream()
+                    .map(line -> "  " + line)
+                    .collect(Collectors.joining("\n"));
+        } catch (IOException e) {
+            return "  (the log cannot be read: " + e.getMessage() + ")";
+        }
+    }
+
+    /** Stops every node that was started: SIGTERM, and after twenty seconds SIGKILL. Idempotent. */
+    @Override
+    public void close() {
+        stop();
+        try {
+            Runtime.getRuntime().removeShutdownHook(hook);
+        } catch (IllegalStateException e) {
+            return; // the process is ending; the hook will find nothing left to do
+        }
+    }
+
+    private synchronized void stop() {
+        if (stopped) {
+            return;
+        }
+        stopped = true;
+        // One after the other, so that each node can hand its primaries over. Nodes that stop together wait for one
+        // another.
+        for (Process process : processes.values()) {
+            process.destroy();
+            if (!ended(process)) {
+                process.destroyForcibly();
+                ended(process);
+            }
+        }
+        afterwards.run();
+    }
+
+    private static boolean ended(Process process) {
+        try {
+            return process.waitFor(STOP_LIMIT.toSeconds(), TimeUnit.SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    /** Removes a directory with its content. */
+    public static void remove(Path directory) {
+        try (var paths = Files.walk(directory)) {
+            for (Path path : paths.sorted((a, b) -> b.compareTo(a)).toList()) {
+                Files.deleteIfExists(path);
+            }
+        } catch (IOException e) {
+            throw CommandFailed.refused("the temporary directory " + directory + " cannot be removed: "
+                    + ValueFiles.why(e) + "; remove it by hand");
+        }
+    }
+}

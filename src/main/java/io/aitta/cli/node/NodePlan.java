@@ -1,0 +1,70 @@
+package io.aitta.cli.node;
+
+import io.aitta.client.Endpoint;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * One node of a quickstart. Node i, from 0, has the name n(i+1), and its ports are 10 i above those of the first node.
+ *
+ * @param grpcPort the first of its ports
+ */
+public record NodePlan(String id, int grpcPort, Path dataDir) {
+    public static final String HOST = "127.0.0.1";
+    private static final int STEP = 10;
+
+    /** The ports of a node, in their order. */
+    enum Port {
+        GRPC("gRPC"),
+        CLUSTER("cluster"),
+        HTTP("HTTP"),
+        REDIS("Redis"),
+        REPLICATION("replication");
+
+        /** The purpose of the port, as messages name it. */
+        final String use;
+
+        Port(String use) {
+            this.use = use;
+        }
+    }
+
+    public static List<NodePlan> of(int nodes, int basePort, Path dataDir) {
+        return IntStream.range(0, nodes)
+                .mapToObj(i -> new NodePlan("n" + (i + 1), basePort + STEP * i, dataDir.resolve("n" + (i + 1))))
+                .toList();
+    }
+
+    Endpoint endpoint() {
+        return new Endpoint(HOST, grpcPort);
+    }
+
+    int clusterPort() {
+        return port(Port.CLUSTER);
+    }
+
+    int port(Port port) {
+        return grpcPort + port.ordinal();
+    }
+
+    Path log() {
+        return dataDir.resolve("log").resolve("node.log");
+    }
+
+    /** Returns the arguments of {@code serve} for this node. */
+    List<String> serveArguments(List<NodePlan> all) {
+        String seeds = all.stream().map(node -> HOST + ":" + node.clusterPort()).collect(Collectors.joining(","));
+        var arguments = new ArrayList<>(List.of("serve", "--node-id", id, "--data-dir", dataDir.toString()));
+        arguments.addAll(List.of("--host", HOST, "--seeds", seeds));
+        for (Port port : Port.values()) {
+            arguments.addAll(List.of("--" + port.use.toLowerCase(Locale.ROOT) + "-port", Integer.toString(port(port))));
+        }
+        arguments.addAll(
+                List.of("--stop-with", Long.toString(ProcessHandle.current().pid())));
+        return arguments;
+    }
+}

@@ -1,0 +1,182 @@
+package io.aitta.cli.node;
+
+import io.aitta.Main;
+import io.aitta.cli.command.CommandFailed;
+import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Values;
+import io.aitta.client.Endpoint;
+import io.aitta.config.ServeOptions;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Runs one node in this process. */
+@Command(
+        name = "serve",
+        description = {
+            "Runs one node.",
+            "SIGTERM or Ctrl-C stops the node. It first transfers its primaries to other nodes. The exit "
+                    + "status is then 143 or 130, as usual after a signal.",
+            "Options override the configuration file, which overrides the defaults. reference.conf "
+                    + "explains all settings. AITTA_JAVA_OPTS sets options for the Java VM, such as -Xmx2g.",
+            "A new cluster forms when all nodes in --seeds are running: give its first nodes the same "
+                    + "list, in any order. A node without seeds forms a cluster of its own. After a restart a node "
+                    + "finds its cluster without seeds, and any majority of the nodes is enough for the cluster to "
+                    + "start again.",
+            "A node that other machines can reach needs TLS and tokens (aitta.security in the "
+                    + "configuration file), or --insecure."
+        },
+        footer = {
+            "  aitta serve --data-dir /var/lib/aitta",
+            "  aitta serve --node-id n2 --data-dir /var/lib/aitta --host 10.0.0.2 --seeds 10.0.0.1:7401 --insecure",
+            "  aitta serve --config /etc/aitta.conf -D aitta.store.block-cache=1GiB"
+        })
+public final class ServeCommand implements Callable<Integer> {
+    @Option(names = "--config", paramLabel = "F", description = "A configuration file (HOCON).")
+    private Path config;
+
+    @Option(
+            names = "--node-id",
+            paramLabel = "N",
+            description = "The permanent name of the node (default: the one in the data directory, or a new one).")
+    private String nodeId;
+
+    @Option(names = "--data-dir", paramLabel = "D", description = "The directory for the node's data.")
+    private Path dataDir;
+
+    @Option(
+            names = "--host",
+            paramLabel = "H",
+            description = "The address to listen on. Clients and other nodes must be able to reach it.")
+    private String host;
+
+    @Option(names = "--grpc-port", paramLabel = "PORT", description = "The port for clients (default: 7400).")
+    private Integer grpcPort;
+
+    @Option(names = "--cluster-port", paramLabel = "PORT", description = "The port for other nodes (default: 7401).")
+    private Integer clusterPort;
+
+    @Option(
+            names = "--replication-port",
+            paramLabel = "PORT",
+            description = "The port for the replicas on other nodes (default: 7404).")
+    private Integer replicationPort;
+
+    @Option(
+            names = "--http-port",
+            paramLabel = "PORT",
+            description = "The port for HTTP: health, metrics, API and dashboard (default: 7402).")
+    private Integer httpPort;
+
+    @Option(
+            names = "--redis-port",
+            paramLabel = "PORT",
+            description = "The port for clients of Redis (default: 7403; aitta.redis.enabled=off: none).")
+    private Integer redisPort;
+
+    @Option(
+            names = "--seeds",
+            paramLabel = "H:P,..",
+            split = ",",
+            hideParamSyntax = true,
+            description = "The cluster addresses of the first nodes, including this one; or of nodes to join.")
+    private List<String> seeds = List.of();
+
+    @Option(
+            names = "--zone",
+            paramLabel = "Z",
+            description = "The zone of the node. The replicas of a partition are spread over zones.")
+    private String zone;
+
+    @Option(
+            names = "--weight",
+            paramLabel = "W",
+            description = "The node's share of replicas in relation to other nodes, 0 to 10000 (default: 1); 0: none.")
+    private Integer weight;
+
+    @Option(
+            names = "--insecure",
+            description = "Start without TLS or tokens even if other machines can reach this node.")
+    private boolean insecure;
+
+    @Option(names = "-D", paramLabel = "aitta.key=value", description = "Set a configuration key. Can be repeated.")
+    private Map<String, String> overrides = new LinkedHashMap<>();
+
+    @Option(names = "--stop-with", paramLabel = "PID", hidden = true, description = "Stop when this process ends.")
+    private Long stopWith;
+
+    @Override
+    public Integer call() {
+        ServeOptions options = options();
+        if (stopWith != null) {
+            followToTheEnd(stopWith);
+        }
+        return Main.run(options);
+    }
+
+    /** Returns the settings from the options, after checks. */
+    public ServeOptions options() {
+        if (config != null && !Files.isReadable(config)) {
+            throw CommandFailed.badInput("--config: there is no readable file " + Values.quoted(config.toString()));
+        }
+        for (String seed : seeds) {
+            checkSeed(seed);
+        }
+        for (String key : overrides.keySet()) {
+            if (!key.startsWith("aitta.")) {
+                throw CommandFailed.badInput("-D sets keys that begin with 'aitta.', not " + Values.quoted(key));
+            }
+        }
+        var keys = new LinkedHashMap<>(overrides);
+        if (insecure) {
+            keys.put("aitta.security.insecure", "on");
+        }
+        var flags = new HashMap<String, Object>();
+        flags.put("--node-id", nodeId);
+        flags.put("--data-dir", dataDir == null ? null : dataDir.toString());
+        flags.put("--host", host);
+        flags.put("--grpc-port", port("--grpc-port", grpcPort));
+        flags.put("--cluster-port", port("--cluster-port", clusterPort));
+        flags.put("--replication-port", port("--replication-port", replicationPort));
+        flags.put("--http-port", port("--http-port", httpPort));
+        flags.put("--redis-port", port("--redis-port", redisPort));
+        flags.put(
+                "--seeds",
+                seeds.isEmpty() ? null : seeds.stream().map(String::strip).toList());
+        flags.put("--zone", zone);
+        flags.put("--weight", weight);
+        flags.values().removeIf(Objects::isNull);
+        return new ServeOptions(Optional.ofNullable(config), flags, keys);
+    }
+
+    private static void checkSeed(String seed) {
+        try {
+            Endpoint.parse(seed);
+        } catch (IllegalArgumentException e) {
+            throw CommandFailed.badInput("--seeds: " + e.getMessage());
+        }
+    }
+
+    private static Integer port(String option, Integer port) {
+        if (port != null && (port < 0 || port > 65_535)) {
+            throw CommandFailed.badInput(option + " must be 0 (any free port) to 65535, not " + port);
+        }
+        return port;
+    }
+
+    /** Stops this node when the quickstart that started it is gone. A killed quickstart cannot stop its nodes. */
+    private static void followToTheEnd(long pid) {
+        ProcessHandle.of(pid)
+                .orElseThrow(() -> CommandFailed.badInput("--stop-with: there is no process " + pid))
+                .onExit()
+                .thenRun(() -> System.exit(ExitStatus.REFUSED_OR_UNAVAILABLE));
+    }
+}

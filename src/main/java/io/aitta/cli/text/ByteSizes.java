@@ -1,0 +1,46 @@
+package io.aitta.cli.text;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.OptionalLong;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Sizes in bytes as people write them: {@code 65536}, {@code 64KiB}, {@code 1MiB}. */
+public final class ByteSizes {
+    private static final Pattern FORM = Pattern.compile("(\\d{1,12})(B|KiB|MiB|GiB)?");
+    private static final List<String> UNITS = List.of("B", "KiB", "MiB", "GiB");
+
+    private ByteSizes() {}
+
+    /** Reads a size; empty if the text is not one. */
+    public static OptionalLong parse(String text) {
+        Matcher form = FORM.matcher(text);
+        return form.matches()
+                ? OptionalLong.of(
+                        Long.parseLong(form.group(1)) << 10 * Math.max(0, UNITS.indexOf(String.valueOf(form.group(2)))))
+                : OptionalLong.empty();
+    }
+
+    /** Writes a size with one decimal, in the largest unit that fits. */
+    public static String about(long bytes) {
+        int unit = 0;
+        double count = bytes;
+        while (count >= 1_024 && unit < UNITS.size() - 1) {
+            count /= 1_024;
+            unit++;
+        }
+        return unit == 0 ? bytes + " B" : String.format(Locale.ROOT, "%.1f %s", count, UNITS.get(unit));
+    }
+
+    /** Writes a size exactly, in the largest unit that divides it. */
+    public static String shown(long bytes) {
+        int unit = 0;
+        long count = bytes;
+        while (count != 0 && count % 1024 == 0 && unit < UNITS.size() - 1) {
+            count /= 1024;
+            unit++;
+        }
+        return count + UNITS.get(unit);
+    }
+}

@@ -1,0 +1,75 @@
+package io.aitta.client;
+
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.Unavailable;
+import io.aitta.core.hash.KeyHash;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.MultiGetRequest;
+import io.aitta.proto.v1.MultiGetResponse;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/** Reads many keys. A retry asks only for those that could not be read. */
+final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse, List<ReadOutcome>> {
+    private final List<ByteString> keys;
+    private final MultiGetRequest.Builder request;
+    /** The outcome of each key; null until it is answered. */
+    private final ReadOutcome[] outcomes;
+    /** The positions of the keys in the next request. */
+    private int[] wanted;
+
+    /** @param keys at least one; the first one decides which node is asked */
+    MultiGetCall(TableScope scope, List<ByteString> keys) {
+        this(scope, List.copyOf(keys), MultiGetRequest.newBuilder().addAllKeys(keys));
+    }
+
+    private MultiGetCall(TableScope scope, List<ByteString> keys, MultiGetRequest.Builder request) {
+        super(scope, KvGrpc.getMultiGetMethod(), keys.get(0), request);
+        this.keys = keys;
+        this.request = request;
+        this.outcomes = new ReadOutcome[keys.size()];
+        this.wanted = IntStream.range(0, keys.size()).toArray();
+    }
+
+    @Override
+    IntStream partitions(int count) {
+        return Arrays.stream(wanted)
+                .map(i -> KeyHash.partitionOf(keys.get(i).toByteArray(), count))
+                .distinct();
+    }
+
+    @Override
+    Optional<AittaException> absorb(MultiGetResponse reply, boolean doubted) {
+        if (reply.getReadsCount() != wanted.length) {
+            throw new Unavailable(
+                    "BAD_ANSWER", reply.getReadsCount() + " answers to a request for " + wanted.length + " keys");
+        }
+        for (int i = 0; i < wanted.length; i++) {
+            outcomes[wanted[i]] = Results.outcome(reply.getReads(i));
+        }
+        wanted = IntStream.range(0, outcomes.length)
+                .filter(i -> outcomes[i] instanceof ReadOutcome.Failed failed
+                        && failed.error().retryAfter().isPresent())
+                .toArray();
+        request.clearKeys();
+        for (int i : wanted) {
+            request.addKeys(keys.get(i));
+        }
+        return wanted.length == 0 ? Optional.empty() : Optional.of(((ReadOutcome.Failed) outcomes[wanted[0]]).error());
+    }
+
+    @Override
+    List<ReadOutcome> result() {
+        return List.of(outcomes);
+    }
+
+    @Override
+    List<ReadOutcome> giveUp(AittaException why, boolean doubted) {
+        if (Arrays.asList(outcomes).contains(null)) {
+            throw why;
+        }
+        return result();
+    }
+}

@@ -1,0 +1,130 @@
+package io.aitta.client;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.client.AittaException.Unavailable;
+import io.grpc.MethodDescriptor;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+
+/**
+ * Writes many entries. A retry sends all of them again, in the same order and with the same sequence number. The store
+ * identifies an entry by its place in the request, and answers an entry that it has applied already with the first outcome. Only
+ * if a node takes no more writes in the session, the entries that were not written are sent alone, in a new one.
+ *
+ * @param <O> the outcome of one entry
+ */
+final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
+    /**
+     * Converts the outcomes of entries.
+     *
+     * @param of the outcomes in a reply
+     * @param failure returns null if the entry was written
+     */
+    record Outcomes<R, O>(
+            Function<R, List<O>> of, Function<O, AittaException> failure, Function<AittaException, O> failed) {}
+
+    private final Outcomes<R, O> convert;
+    /** The outcome of each entry; null until it is answered. */
+    private final List<O> outcomes;
+
+    private final Message.Builder request;
+    /** The field of the request that has the entries. */
+    private final FieldDescriptor entriesField;
+    /** The positions of the entries in the next request. */
+    private int[] wanted;
+
+    MultiWriteCall(
+            TableScope scope,
+            MethodDescriptor<Q, R> method,
+            ByteString firstKey,
+            int entries,
+            Message.Builder request,
+            Outcomes<R, O> convert) {
+        super(scope, method, firstKey, request);
+        this.convert = convert;
+        this.outcomes = new ArrayList<>(Collections.nCopies(entries, null));
+        this.request = request;
+        this.entriesField = request.getDescriptorForType().getFields().stream()
+                .filter(FieldDescriptor::isRepeated)
+                .findFirst()
+                .orElseThrow();
+        this.wanted = IntStream.range(0, entries).toArray();
+    }
+
+    @Override
+    Optional<AittaException> absorb(R reply, boolean doubted) {
+        List<O> answers = convert.of().apply(reply);
+        if (answers.size() != wanted.length) {
+            throw new OutcomeUnknown(answers.size() + " answers to a request for " + wanted.length + " entries");
+        }
+        AittaException again = null;
+        AittaException sessionOver = null;
+        boolean isInDoubt = doubted;
+        for (int i = 0; i < wanted.length; i++) {
+            O outcome = merge(outcomes.get(wanted[i]), answers.get(i), doubted);
+            outcomes.set(wanted[i], outcome);
+            AittaException failure = convert.failure().apply(outcome);
+            isInDoubt |= failure instanceof OutcomeUnknown;
+            if (failure != null && ticket.isOver(failure)) {
+                sessionOver = failure;
+            } else if (failure != null && failure.retryAfter().isPresent()) {
+                again = failure;
+            }
+        }
+        if (sessionOver != null && !isInDoubt && ticket.renew()) {
+            leaveOutWritten();
+            return Optional.of(new Unavailable(sessionOver.reason(), sessionOver.getMessage()));
+        }
+        return Optional.ofNullable(again);
+    }
+
+    /** In a new session, nodes do not recognize the entries that are written already. */
+    private void leaveOutWritten() {
+        int[] rest = IntStream.range(0, wanted.length)
+                .filter(i -> convert.failure().apply(outcomes.get(wanted[i])) != null)
+                .toArray();
+        request.setField(
+                entriesField,
+                Arrays.stream(rest)
+                        .mapToObj(i -> request.getRepeatedField(entriesField, i))
+                        .toList());
+        wanted = Arrays.stream(rest).map(i -> wanted[i]).toArray();
+    }
+
+    /** Combines the outcomes of two attempts. A success is final. An unknown outcome stays until one is known. */
+    private O merge(O before, O now, boolean doubted) {
+        AittaException failureBefore = before == null ? null : convert.failure().apply(before);
+        if (before != null && failureBefore == null) {
+            return before;
+        }
+        return doubted || failureBefore instanceof OutcomeUnknown ? doubt(now) : now;
+    }
+
+    private O doubt(O outcome) {
+        AittaException failure = convert.failure().apply(outcome);
+        return failure == null ? outcome : convert.failed().apply(failure.afterLostTry());
+    }
+
+    @Override
+    List<O> result() {
+        return List.copyOf(outcomes);
+    }
+
+    @Override
+    List<O> giveUp(AittaException why, boolean doubted) {
+        if (outcomes.contains(null)) {
+            throw why;
+        }
+        return outcomes.stream()
+                .map(outcome -> doubted ? doubt(outcome) : outcome)
+                .toList();
+    }
+}

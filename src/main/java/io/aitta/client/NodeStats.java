@@ -1,0 +1,112 @@
+package io.aitta.client;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** Remembers which nodes failed lately, and how fast the others answer. Thread-safe. */
+final class NodeStats {
+    /** The time during which a node that failed is avoided. */
+    private static final long SUSPECT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** The time after which a node's latency is forgotten, so that a slow node gets another chance. */
+    private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
+    /** A node is clearly faster if it needs less than half of the time, and at least a millisecond less. */
+    private static final int CLEARLY = 2;
+
+    private static final long CLEARLY_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+    /**
+     * The number of answers needed to judge a latency. The first answer does not count, because it includes the time to
+     * connect.
+     */
+    private static final int ENOUGH = 8;
+
+    /** Fields are written without a lock, because a lost update does no harm. */
+    private static final class Record {
+        volatile boolean answering;
+        /** 0: it has answered since its last failure. */
+        volatile long failedAtNanos;
+        /** A moving average. */
+        volatile long latencyNanos;
+        /** The number of answers in the average, the first included; at most one above {@link #ENOUGH}. */
+        volatile int answers;
+
+        volatile long observedAtNanos;
+    }
+
+    private final LongSupplier nanos;
+    private final ConcurrentHashMap<Endpoint, Record> records = new ConcurrentHashMap<>();
+
+    /** @param nanos the monotonic clock, as {@link System#nanoTime} */
+    NodeStats(LongSupplier nanos) {
+        this.nanos = nanos;
+    }
+
+    /** The node did not answer. */
+    void failed(Endpoint node) {
+        Record record = record(node);
+        record.answering = false;
+        record.failedAtNanos = nanos.getAsLong() | 1;
+    }
+
+    void answered(Endpoint node) {
+        Record record = record(node);
+        if (!record.answering) {
+            record.failedAtNanos = 0;
+            record.answering = true;
+        }
+    }
+
+    /** The node took this long for a read that any replica could have answered. */
+    void took(Endpoint node, long tookNanos) {
+        Record record = record(node);
+        int answers = record.answers;
+        record.latencyNanos =
+                answers <= 1 ? tookNanos : record.latencyNanos + (tookNanos - record.latencyNanos) / answers;
+        record.answers = Math.min(answers + 1, ENOUGH + 1);
+        record.observedAtNanos = nanos.getAsLong();
+    }
+
+    /** Returns whether the node answered the last call that it got. */
+    boolean isAnswering(Endpoint node) {
+        Record record = records.get(node);
+        return record != null && record.answering;
+    }
+
+    boolean isSuspect(Endpoint node, long nowNanos) {
+        Record record = records.get(node);
+        if (record == null) {
+            return false;
+        }
+        long failedAt = record.failedAtNanos;
+        return failedAt != 0 && nowNanos - failedAt < SUSPECT_NANOS;
+    }
+
+    boolean isClearlyFaster(Endpoint node, Endpoint other, long nowNanos) {
+        long mine = latency(node, nowNanos);
+        long others = latency(other, nowNanos);
+        return mine != 0 && others != 0 && mine < others / CLEARLY && mine < others - CLEARLY_NANOS;
+    }
+
+    void forgetOthersThan(Set<Endpoint> nodes) {
+        records.keySet().retainAll(nodes);
+    }
+
+    /** Returns 0 if the latency is unknown. */
+    private long latency(Endpoint node, long nowNanos) {
+        Record record = records.get(node);
+        if (record == null || record.answers <= ENOUGH) {
+            return 0;
+        }
+        if (nowNanos - record.observedAtNanos > FRESH_NANOS) {
+            record.answers = 1;
+            return 0;
+        }
+        return record.latencyNanos;
+    }
+
+    private Record record(Endpoint node) {
+        Record record = records.get(node);
+        return record != null ? record : records.computeIfAbsent(node, n -> new Record());
+    }
+}

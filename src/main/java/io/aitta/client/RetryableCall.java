@@ -1,0 +1,164 @@
+package io.aitta.client;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
+import com.google.protobuf.Message;
+import io.aitta.client.Router.Place;
+import io.aitta.client.transport.KvMethod;
+import io.aitta.core.hash.KeyHash;
+import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.ResponseHeader;
+import io.grpc.MethodDescriptor;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+
+/**
+ * One call with all of its attempts: it creates the request of each attempt, and one result from the replies.
+ *
+ * @param <Q> the request message
+ * @param <R> the reply message
+ * @param <T> the result for the caller
+ */
+abstract class RetryableCall<Q, R, T> {
+    final MethodDescriptor<Q, R> method;
+    /** If this is IDEMPOTENCY_UNKNOWN, the call is not sent again after its reply was lost. */
+    final IdempotencyLevel idempotency;
+    /** Null: any node can answer. */
+    final Place place;
+
+    /** The sequence number of a write; null for other calls. */
+    final Sessions.Ticket ticket;
+
+    /** When a write is answered; other calls ignore it. */
+    final Acknowledgement acknowledgement;
+
+    /** The consistency of a read; null for other calls. */
+    final Consistency consistency;
+
+    /** The fields that all methods on keys have; null if the call is not about keys. */
+    private final KvMethod fields;
+
+    private final Message.Builder request;
+
+    /** A call that is not about keys. */
+    RetryableCall(MethodDescriptor<Q, R> method, IdempotencyLevel idempotency, Message.Builder request) {
+        this.method = method;
+        this.idempotency = idempotency;
+        this.place = null;
+        this.ticket = null;
+        this.acknowledgement = null;
+        this.consistency = null;
+        this.fields = null;
+        this.request = request;
+    }
+
+    /**
+     * A call about keys.
+     *
+     * @param key decides which node is asked
+     * @param request everything but the header, the table and the consistency
+     */
+    RetryableCall(TableScope scope, MethodDescriptor<Q, R> method, ByteString key, Message.Builder request) {
+        this.method = method;
+        this.fields = KvMethod.of(method);
+        this.request = request.setField(fields.table(), scope.table());
+        this.place = new Place(scope.table(), key.toByteArray());
+        this.acknowledgement = scope.acknowledgement();
+        if (fields.consistency() == null) {
+            // Nodes recognize a repeated write by its sequence number.
+            this.idempotency = IdempotencyLevel.IDEMPOTENT;
+            this.ticket = scope.sessions().begin();
+            this.consistency = null;
+        } else {
+            this.idempotency = IdempotencyLevel.NO_SIDE_EFFECTS;
+            this.ticket = null;
+            this.consistency = scope.calls().effective(scope.table(), scope.consistency());
+            request.setField(fields.consistency(), consistency.level().getValueDescriptor());
+            request.setField(fields.maxStaleness(), consistency.maxStalenessMillis());
+        }
+    }
+
+    /** Creates the request of one attempt. The builder belongs to the method, so that the cast is safe. */
+    @SuppressWarnings("unchecked")
+    final Q request(RequestHeader header) {
+        if (fields != null) {
+            request.setField(fields.header(), header);
+        }
+        return (Q) request.build();
+    }
+
+    /** Returns null if the reply has no header. */
+    final ResponseHeader header(R reply) {
+        return fields == null ? null : (ResponseHeader) ((Message) reply).getField(fields.responseHeader());
+    }
+
+    /**
+     * Adds a reply to the result.
+     *
+     * @param doubted whether an earlier attempt may have been executed
+     * @return the reason for another attempt; empty: the call is complete
+     */
+    abstract Optional<AittaException> absorb(R reply, boolean doubted);
+
+    /** Returns the result of the replies. */
+    abstract T result();
+
+    /**
+     * Ends the call without a further attempt: returns a partial result if there is one, and throws {@code why}
+     * otherwise.
+     *
+     * @param doubted whether an attempt without a reply may have been executed
+     */
+    T giveUp(AittaException why, boolean doubted) {
+        throw why;
+    }
+
+    /** Releases the sequence number. Call this when the request will not be sent again. */
+    final void end() {
+        if (ticket != null) {
+            ticket.end();
+        }
+    }
+
+    /** Returns the partitions that the call is about, in a table with this number of partitions. */
+    IntStream partitions(int count) {
+        return IntStream.of(KeyHash.partitionOf(place.key(), count));
+    }
+
+    /** A call whose first reply is the result. */
+    static class Single<Q, R, T> extends RetryableCall<Q, R, T> {
+        private final Function<R, T> result;
+        private R first;
+
+        Single(
+                MethodDescriptor<Q, R> method,
+                IdempotencyLevel idempotency,
+                Message.Builder request,
+                Function<R, T> result) {
+            super(method, idempotency, request);
+            this.result = result;
+        }
+
+        Single(
+                TableScope scope,
+                MethodDescriptor<Q, R> method,
+                ByteString key,
+                Message.Builder request,
+                Function<R, T> result) {
+            super(scope, method, key, request);
+            this.result = result;
+        }
+
+        @Override
+        Optional<AittaException> absorb(R reply, boolean doubted) {
+            first = reply;
+            return Optional.empty();
+        }
+
+        @Override
+        T result() {
+            return result.apply(first);
+        }
+    }
+}

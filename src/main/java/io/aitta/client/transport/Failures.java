@@ -1,0 +1,160 @@
+package io.aitta.client.transport;
+
+import com.google.protobuf.Any;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.rpc.ErrorInfo;
+import com.google.rpc.RetryInfo;
+import io.aitta.client.AittaException;
+import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Refused.Kind;
+import io.aitta.client.AittaException.Unavailable;
+import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.CallError;
+import io.aitta.proto.v1.KeyError;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.protobuf.StatusProto;
+import java.security.cert.CertificateExpiredException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Converts gRPC statuses and errors of single keys to the three kinds of {@link AittaException}, by the rules in
+ * kv.proto.
+ */
+public final class Failures {
+    private static final String OUTCOME_UNKNOWN = "OUTCOME_UNKNOWN";
+    /** Temporary refusals. A retry can succeed: the queue gets shorter, or the retry acknowledges earlier answers. */
+    private static final Set<String> PASSING = Set.of("OVERLOADED", "SESSION_FULL");
+
+    private Failures() {}
+
+    /**
+     * Converts the failure of a single call.
+     *
+     * @param sent whether the request may have left this process
+     * @param changes whether the call would have changed something
+     */
+    static AittaException of(Status status, Metadata trailers, boolean sent, boolean changes, Endpoint node) {
+        Throwable cause = status.asRuntimeException(trailers);
+        if (!sent) {
+            return new Unavailable(
+                    "UNREACHABLE", "node " + node + " cannot be reached: " + whyEnded(status), null, cause);
+        }
+        return of(error(status, trailers), changes, node, cause);
+    }
+
+    /**
+     * Converts the error of a call, which was sent alone or in a streaming session.
+     *
+     * @param cause null: there is none
+     */
+    static AittaException of(CallError error, boolean changes, Endpoint node, Throwable cause) {
+        Status.Code code = Status.fromCodeValue(error.getCode()).getCode();
+        String reason = error.getReason().isEmpty() ? code.name() : error.getReason();
+        String said = error.getMessage().isEmpty() ? code.name() : error.getMessage();
+        Duration retryAfter = error.hasRetryMillis() ? Duration.ofMillis(error.getRetryMillis()) : null;
+        Kind kind = refusalKind(code);
+        if (kind != null) {
+            Duration pause = retryAfter == null && PASSING.contains(reason) ? Duration.ZERO : retryAfter;
+            return new Refused(kind, reason, said, pause, error.getMetadataMap(), cause);
+        }
+        boolean isLate = code == Status.Code.DEADLINE_EXCEEDED;
+        String nodeSaid = isLate && said.startsWith("CallOptions deadline")
+                ? "node " + node + " did not answer in time"
+                : "node " + node + ": " + said;
+        boolean saysWhat = !error.getReason().isEmpty() && !reason.equals(OUTCOME_UNKNOWN);
+        boolean nothingHappened = saysWhat && (code == Status.Code.UNAVAILABLE || isLate);
+        if (!changes || nothingHappened) {
+            return new Unavailable(reason, nodeSaid, retryAfter, cause);
+        }
+        // Some partitions have done their part of the write, and another one has forgotten the session.
+        boolean isForgotten = error.containsMetadata("sessions_from_millis");
+        return new OutcomeUnknown(
+                nodeSaid,
+                isForgotten
+                        ? new Refused(Kind.PRECONDITION, "SESSION_EXPIRED", said, null, error.getMetadataMap(), cause)
+                        : cause);
+    }
+
+    /** Converts the error of a single call, with the details of its google.rpc.Status. */
+    private static CallError error(Status status, Metadata trailers) {
+        var plain = CallError.newBuilder().setCode(status.getCode().value());
+        if (status.getDescription() != null) {
+            plain.setMessage(status.getDescription());
+        }
+        var error = plain.clone();
+        var rich = StatusProto.fromStatusAndTrailers(status, trailers);
+        if (rich != null) {
+            for (Any detail : rich.getDetailsList()) {
+                try {
+                    if (detail.is(ErrorInfo.class)) {
+                        ErrorInfo info = detail.unpack(ErrorInfo.class);
+                        error.setReason(info.getReason()).putAllMetadata(info.getMetadataMap());
+                    } else if (detail.is(RetryInfo.class)) {
+                        var delay = detail.unpack(RetryInfo.class).getRetryDelay();
+                        error.setRetryMillis(Duration.ofSeconds(delay.getSeconds(), delay.getNanos())
+                                .toMillis());
+                    }
+                } catch (InvalidProtocolBufferException e) {
+                    return plain.build(); // without readable details, the code alone decides
+                }
+            }
+        }
+        return error.build();
+    }
+
+    /** Converts the error of one key in a call for many keys. */
+    public static AittaException of(KeyError error) {
+        String message = error.getMessage().isEmpty() ? error.getReason() : error.getMessage();
+        return switch (error.getKind()) {
+            case REFUSED ->
+                new Refused(
+                        kindOf(error.getReason()),
+                        error.getReason(),
+                        message,
+                        PASSING.contains(error.getReason()) ? Duration.ZERO : null,
+                        Map.of(),
+                        null);
+            case UNAVAILABLE -> new Unavailable(error.getReason(), message);
+            default -> new OutcomeUnknown(message);
+        };
+    }
+
+    private static Kind refusalKind(Status.Code code) {
+        return switch (code) {
+            case INVALID_ARGUMENT, OUT_OF_RANGE -> Kind.BAD_INPUT;
+            case NOT_FOUND -> Kind.NOT_FOUND;
+            case FAILED_PRECONDITION, ABORTED, ALREADY_EXISTS, PERMISSION_DENIED, UNAUTHENTICATED, UNIMPLEMENTED ->
+                Kind.PRECONDITION;
+            case RESOURCE_EXHAUSTED -> Kind.EXHAUSTED;
+            default -> null;
+        };
+    }
+
+    /** A key's error has no gRPC code, only the reason. */
+    private static Kind kindOf(String reason) {
+        if (reason.startsWith("EMPTY_") || reason.startsWith("BAD_") || reason.endsWith("_TOO_LARGE")) {
+            return Kind.BAD_INPUT;
+        }
+        return reason.endsWith("_NOT_FOUND") ? Kind.NOT_FOUND : Kind.PRECONDITION;
+    }
+
+    /** Returns the message of the innermost cause, because gRPC's own text is only "io exception". */
+    static String whyEnded(Status status) {
+        if (status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
+            return "no connection in time";
+        }
+        Throwable cause = status.getCause();
+        while (cause != null && cause.getCause() != null) {
+            cause = cause.getCause();
+        }
+        if (cause instanceof CertificateExpiredException) {
+            return "its certificate has expired (" + cause.getMessage() + ")";
+        }
+        String message = cause != null && cause.getMessage() != null ? cause.getMessage() : status.getDescription();
+        return message == null ? status.getCode().name() : message.replace("finishConnect(..) failed: ", "");
+    }
+}

@@ -1,0 +1,268 @@
+package io.aitta.client.transport;
+
+import io.aitta.client.AittaException.Refused;
+import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineRequest;
+import io.aitta.proto.v1.PipelineResponse;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * The streaming session with one node. The first call opens it, and so does the first call after it broke. If no other call is
+ * in flight, a call is sent immediately by its own thread. Calls that arrive while the writer is busy are sent together in one
+ * message. Nothing is written while the connection is not ready for more.
+ *
+ * <p>Every call is completed once: by the node's answer, by {@link #sweep} at its deadline, or when the session ends.
+ * Thread-safe.
+ */
+final class NodePipeline {
+    /** The maximum number of calls that can wait to be sent. Further calls are refused. */
+    static final int MAX_WAITING = 100_000;
+    /** The limits of one message. A single call can be larger: nodes accept messages of 9 MiB by default. */
+    private static final int MESSAGE_CALLS = 1024;
+
+    private static final int MESSAGE_BYTES = 256 << 10;
+    /** The number of response messages that a node may send before the first is handled. */
+    private static final int MESSAGES_AHEAD = 4;
+
+    /**
+     * While this thread handles a response message, callbacks may make new calls. This list has the pipelines of these
+     * calls, which write them together after the whole message is handled. Null: this thread handles no response message.
+     */
+    private static final ThreadLocal<List<NodePipeline>> GATHERING = new ThreadLocal<>();
+
+    private final Endpoint node;
+    private final Transport transport;
+    private final Executor executor;
+    private final Queue<PipelinedCall<?, ?>> waiting = new ConcurrentLinkedQueue<>();
+    private final AtomicInteger waitingCount = new AtomicInteger();
+    /** The number of calls of {@link #write} that the writing thread has not handled yet; 0: no thread is writing. */
+    private final AtomicInteger writing = new AtomicInteger();
+
+    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private volatile Session session;
+
+    NodePipeline(Endpoint node, Transport transport, Executor executor) {
+        this.node = node;
+        this.transport = transport;
+        this.executor = executor;
+    }
+
+    void submit(PipelinedCall<?, ?> call) {
+        if (waitingCount.incrementAndGet() > MAX_WAITING) {
+            waitingCount.decrementAndGet();
+            call.completeExceptionally(new Refused(
+                    Refused.Kind.EXHAUSTED,
+                    "OVERLOADED",
+                    MAX_WAITING + " calls to node " + node + " are already waiting to be sent",
+                    Duration.ofMillis(50),
+                    Map.of(),
+                    null));
+            return;
+        }
+        waiting.add(call);
+        List<NodePipeline> gathering = GATHERING.get();
+        Session open = session;
+        if (gathering != null) {
+            if (!gathering.contains(this)) {
+                gathering.add(this);
+            }
+        } else if (open == null || open.calls.isEmpty()) {
+            write();
+        } else if (scheduled.compareAndSet(false, true)) {
+            executor.execute(this::writeScheduled);
+        }
+    }
+
+    /**
+     * Fails the calls that have reached their deadline.
+     *
+     * @return whether other calls are waiting or in flight
+     */
+    boolean sweep(long nowNanos) {
+        for (PipelinedCall<?, ?> call : waiting) {
+            // False if the writer has taken the call meanwhile.
+            if (call.isLate(nowNanos) && waiting.remove(call)) {
+                waitingCount.decrementAndGet();
+                call.notSent("it did not take the call in time");
+            }
+        }
+        Session open = session;
+        if (open != null) {
+            open.sweep(nowNanos);
+        }
+        // A call moves from the queue to the writer, then to the calls in flight. This order misses none.
+        if (!waiting.isEmpty() || writing.get() != 0) {
+            return true;
+        }
+        Session now = session;
+        return now != null && !now.calls.isEmpty();
+    }
+
+    private void writeScheduled() {
+        scheduled.set(false);
+        write();
+    }
+
+    /** Writes the waiting calls. If another thread is writing, that thread writes them. */
+    private void write() {
+        if (writing.getAndIncrement() != 0) {
+            return;
+        }
+        int seen = 1;
+        do {
+            writeAll();
+            seen = writing.addAndGet(-seen);
+        } while (seen != 0);
+    }
+
+    private void writeAll() {
+        if (waiting.isEmpty()) {
+            return;
+        }
+        Session open = session;
+        if (open == null || open.ended) {
+            open = new Session();
+            session = open;
+            open.start();
+        }
+        while (open.isReady() && !waiting.isEmpty()) {
+            open.send();
+        }
+    }
+
+    /** Returns null if no call is waiting. */
+    private PipelinedCall<?, ?> takeWaiting() {
+        PipelinedCall<?, ?> call = waiting.poll();
+        if (call != null) {
+            waitingCount.decrementAndGet();
+        }
+        return call;
+    }
+
+    /** One stream of the session. A new one takes its place when it ends. */
+    private final class Session extends ClientCall.Listener<PipelineResponse> {
+        /** The calls in flight, by id. */
+        private final ConcurrentHashMap<Long, PipelinedCall<?, ?>> calls = new ConcurrentHashMap<>();
+
+        private final Transport.SentMark connected = new Transport.SentMark();
+        private final ClientCall<PipelineRequest, PipelineResponse> stream = transport
+                .channel(node)
+                .newCall(KvGrpc.getPipelineMethod(), CallOptions.DEFAULT.withStreamTracerFactory(connected));
+        /** The id of the last call that was sent; 0: none. Only the writer changes it. */
+        private volatile long lastId;
+
+        private volatile boolean ended;
+
+        void start() {
+            stream.start(this, new Metadata());
+            stream.request(MESSAGES_AHEAD);
+        }
+
+        boolean isReady() {
+            return !ended && stream.isReady();
+        }
+
+        /** Sends one message. Only the writer may call this. */
+        void send() {
+            var message = PipelineRequest.newBuilder();
+            long now = System.nanoTime();
+            int bytes = 0;
+            while (message.getCallsCount() < MESSAGE_CALLS && bytes < MESSAGE_BYTES) {
+                PipelinedCall<?, ?> next = takeWaiting();
+                if (next == null) {
+                    break;
+                }
+                long id = lastId + 1;
+                var call = next.message(id, now);
+                bytes += call.getSerializedSize();
+                calls.put(id, next);
+                lastId = id;
+                message.addCalls(call);
+            }
+            if (message.getCallsCount() > 0) {
+                stream.sendMessage(message.build());
+            }
+            if (ended) {
+                // The session may have ended before these calls were added to those in flight.
+                loseAll("the connection broke");
+            }
+        }
+
+        void sweep(long nowNanos) {
+            calls.forEach((id, call) -> {
+                if (call.isLate(nowNanos) && calls.remove(id, call)) {
+                    call.lost("DEADLINE_EXCEEDED", "did not answer in time");
+                }
+            });
+        }
+
+        @Override
+        public void onReady() {
+            write();
+        }
+
+        @Override
+        public void onMessage(PipelineResponse message) {
+            List<NodePipeline> gathering = new ArrayList<>(4);
+            GATHERING.set(gathering);
+            try {
+                for (PipelineAnswer answer : message.getAnswersList()) {
+                    PipelinedCall<?, ?> call = calls.remove(answer.getId());
+                    if (call != null) {
+                        call.answered(answer);
+                    }
+                }
+            } finally {
+                GATHERING.remove();
+            }
+            gathering.forEach(NodePipeline::write);
+            stream.request(1);
+        }
+
+        @Override
+        public void onClose(Status status, Metadata trailers) {
+            ended = true;
+            if (!connected.get()) {
+                // Otherwise the channel would wait for up to two minutes before it connects again.
+                transport.channel(node).resetConnectBackoff();
+            }
+            String why = Failures.whyEnded(status);
+            loseAll(why);
+            if (lastId == 0) {
+                for (var call = takeWaiting(); call != null; call = takeWaiting()) {
+                    call.notSent(why);
+                }
+            }
+            write();
+        }
+
+        private void loseAll(String why) {
+            for (Long id : calls.keySet()) {
+                PipelinedCall<?, ?> call = calls.remove(id);
+                if (call == null) {
+                    continue;
+                }
+                if (connected.get()) {
+                    call.lost("CONNECTION_LOST", "broke off before it answered: " + why);
+                } else {
+                    call.notSent(why);
+                }
+            }
+        }
+    }
+}

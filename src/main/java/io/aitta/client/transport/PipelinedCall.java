@@ -1,0 +1,62 @@
+package io.aitta.client.transport;
+
+import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.client.AittaException.Unavailable;
+import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineCall;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * One attempt of a call in a streaming session. It is completed by the node's answer, by its deadline or by the end of
+ * the session, whichever comes first. Thread-safe.
+ */
+final class PipelinedCall<Q, R> extends CompletableFuture<R> {
+    private final Endpoint node;
+    private final KvMethod method;
+    private final Q request;
+    private final long deadlineNanos;
+    private final boolean changes;
+
+    PipelinedCall(Endpoint node, KvMethod method, Q request, long deadlineNanos, boolean changes) {
+        this.node = node;
+        this.method = method;
+        this.request = request;
+        this.deadlineNanos = deadlineNanos;
+        this.changes = changes;
+    }
+
+    PipelineCall message(long id, long nowNanos) {
+        long millis = Math.max(1, (deadlineNanos - nowNanos + 999_999) / 1_000_000);
+        var call = PipelineCall.newBuilder().setId(id).setTimeoutMillis((int) Math.min(millis, Integer.MAX_VALUE));
+        call.setField(method.call(), request);
+        return call.build();
+    }
+
+    boolean isLate(long nowNanos) {
+        return deadlineNanos - nowNanos <= 0;
+    }
+
+    /** The answer's field for a method has the response type of that method, so that the cast is safe. */
+    @SuppressWarnings("unchecked")
+    void answered(PipelineAnswer answer) {
+        if (answer.hasField(method.answer())) {
+            complete((R) answer.getField(method.answer()));
+        } else if (answer.hasError()) {
+            completeExceptionally(Failures.of(answer.getError(), changes, node, null));
+        } else {
+            completeExceptionally(new OutcomeUnknown("node " + node + " sent an answer of the wrong type"));
+        }
+    }
+
+    /** Fails a call that was never sent. */
+    void notSent(String why) {
+        completeExceptionally(new Unavailable("UNREACHABLE", "node " + node + " cannot be reached: " + why));
+    }
+
+    /** Fails a call that was sent and will not be answered. */
+    void lost(String reason, String why) {
+        String message = "node " + node + " " + why;
+        completeExceptionally(changes ? new OutcomeUnknown(message) : new Unavailable(reason, message));
+    }
+}

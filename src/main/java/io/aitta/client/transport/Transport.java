@@ -1,0 +1,273 @@
+package io.aitta.client.transport;
+
+import io.aitta.client.AittaException;
+import io.aitta.client.Endpoint;
+import io.grpc.Attributes;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ClientStreamTracer;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Sends one attempt of a call to one node. Calls about keys share one streaming session with each node, which costs much less
+ * than single gRPC calls. Other calls are sent as single calls. Retries and routing are the caller's work. A connection to a
+ * node is opened for the first call and kept. Thread-safe. Stages complete on a thread of the transport.
+ */
+public final class Transport implements AutoCloseable {
+    private static final int MAX_INBOUND_BYTES = 16 * 1024 * 1024;
+    /** Short, because the call can go to another node, and the next call connects again. */
+    private static final int CONNECT_TIMEOUT_MILLIS = 500;
+    /** About half of the 1,024 that a node allows. Beyond that limit a new stream would wait for another to end. */
+    private static final int STREAMS_PER_CONNECTION = 500;
+    /** The interval at which calls in streaming sessions are checked for their deadlines. */
+    private static final long SWEEP_MILLIS = 20;
+
+    /** A connection that carries streams. */
+    private record StreamConnection(ManagedChannel channel, AtomicInteger streams) {}
+
+    private final Credentials credentials;
+    private final boolean pipelining;
+    private final Executor executor;
+    private final ScheduledExecutorService timer;
+    private final Map<Endpoint, ManagedChannel> channels = new ConcurrentHashMap<>();
+    private final Map<Endpoint, NodePipeline> pipelines = new ConcurrentHashMap<>();
+    private final AtomicBoolean sweeping = new AtomicBoolean();
+    /** Guarded by itself. */
+    private final Map<Endpoint, List<StreamConnection>> streamConnections = new HashMap<>();
+
+    private volatile boolean closed;
+
+    /**
+     * @param pipelining false: calls about keys are sent as single calls too
+     * @param executor runs the handlers of answers, and sends the calls that arrive while others are in flight
+     * @param timer its owner closes it after this transport
+     */
+    public Transport(Credentials credentials, boolean pipelining, Executor executor, ScheduledExecutorService timer) {
+        this.credentials = credentials;
+        this.pipelining = pipelining;
+        this.executor = executor;
+        this.timer = timer;
+    }
+
+    /**
+     * Sends a request.
+     *
+     * @param changes whether the call changes something, so that a lost reply leaves the outcome unknown
+     * @return fails with nothing but an {@link AittaException}, at the latest a little after {@code timeout}
+     */
+    public <Q, R> CompletionStage<R> call(
+            Endpoint node, MethodDescriptor<Q, R> method, Q request, Duration timeout, boolean changes) {
+        KvMethod pipelined = pipelining ? KvMethod.of(method) : null;
+        if (pipelined == null || pipelined.call() == null) {
+            return callAlone(node, method, request, timeout, changes);
+        }
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        var call = new PipelinedCall<Q, R>(node, pipelined, request, deadlineNanos, changes);
+        NodePipeline pipeline = pipelines.get(node);
+        if (pipeline == null) {
+            pipeline = pipelines.computeIfAbsent(node, added -> new NodePipeline(added, this, executor));
+        }
+        pipeline.submit(call);
+        sweepLater();
+        return call;
+    }
+
+    private <Q, R> CompletionStage<R> callAlone(
+            Endpoint node, MethodDescriptor<Q, R> method, Q request, Duration timeout, boolean changes) {
+        var sent = new SentMark();
+        CallOptions options = CallOptions.DEFAULT
+                .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .withStreamTracerFactory(sent);
+        ManagedChannel channel = channel(node);
+        var answer = new CompletableFuture<R>();
+        start(channel.newCall(method, options), request, 2, new ClientCall.Listener<R>() {
+            private R reply;
+
+            @Override
+            public void onMessage(R message) {
+                reply = message;
+            }
+
+            @Override
+            public void onClose(Status status, Metadata trailers) {
+                if (status.isOk() && reply != null) {
+                    answer.complete(reply);
+                    return;
+                }
+                if (!sent.get()) {
+                    // Otherwise the channel would wait for up to two minutes before it connects again.
+                    channel.resetConnectBackoff();
+                }
+                Status failure =
+                        status.isOk() ? Status.INTERNAL.withDescription("an answer without a message") : status;
+                answer.completeExceptionally(Failures.of(failure, trailers, sent.get(), changes, node));
+            }
+        });
+        return answer;
+    }
+
+    /**
+     * Opens a stream of answers, which goes on until it is cancelled or the node ends it. It uses other connections than
+     * calls do. The node sends only as many answers as {@link ClientCall#request} allows. After {@link ClientCall#cancel}, the
+     * observer may still get answers, or the end.
+     */
+    public <Q, R> ClientCall<Q, R> open(
+            Endpoint node, MethodDescriptor<Q, R> method, Q request, StreamObserver<R> observer) {
+        StreamConnection connection = streamConnectionTo(node);
+        ManagedChannel channel = connection.channel;
+        var sent = new SentMark();
+        ClientCall<Q, R> call = channel.newCall(method, CallOptions.DEFAULT.withStreamTracerFactory(sent));
+        start(call, request, 0, new ClientCall.Listener<R>() {
+            @Override
+            public void onMessage(R answer) {
+                observer.next(answer);
+            }
+
+            @Override
+            public void onClose(Status status, Metadata trailers) {
+                connection.streams.decrementAndGet();
+                channel.resetConnectBackoff();
+                Status why = status.isOk() ? Status.UNAVAILABLE.withDescription("the stream was ended") : status;
+                observer.ended(Failures.of(why, trailers, sent.get(), false, node));
+            }
+        });
+        return call;
+    }
+
+    /** Reserves a stream on the first connection that has room, or on a new connection. */
+    private StreamConnection streamConnectionTo(Endpoint node) {
+        synchronized (streamConnections) {
+            var ofNode = streamConnections.computeIfAbsent(node, any -> new ArrayList<>());
+            StreamConnection connection = ofNode.stream()
+                    .filter(one -> one.streams.get() < STREAMS_PER_CONNECTION)
+                    .findFirst()
+                    .orElse(null);
+            if (connection == null) {
+                connection = new StreamConnection(connect(node), new AtomicInteger());
+                ofNode.add(connection);
+            }
+            connection.streams.incrementAndGet();
+            if (closed) {
+                connection.channel.shutdownNow();
+            }
+            return connection;
+        }
+    }
+
+    private static <Q, R> void start(ClientCall<Q, R> call, Q request, int answers, ClientCall.Listener<R> listener) {
+        call.start(listener, new Metadata());
+        if (answers > 0) {
+            call.request(answers);
+        }
+        call.sendMessage(request);
+        call.halfClose();
+    }
+
+    /** Returns the connection for calls and for the streaming session. */
+    ManagedChannel channel(Endpoint node) {
+        ManagedChannel channel = channels.computeIfAbsent(node, this::connect);
+        if (closed) {
+            channel.shutdownNow();
+        }
+        return channel;
+    }
+
+    private ManagedChannel connect(Endpoint node) {
+        var channel = NettyChannelBuilder.forAddress(node.host(), node.port())
+                .executor(executor)
+                .maxInboundMessageSize(MAX_INBOUND_BYTES)
+                .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MILLIS)
+                .keepAliveTime(10, TimeUnit.SECONDS)
+                .keepAliveTimeout(5, TimeUnit.SECONDS);
+        credentials.applyTo(channel);
+        return channel.build();
+    }
+
+    // ---- deadlines in streaming sessions
+
+    private void sweepLater() {
+        if (!sweeping.get() && sweeping.compareAndSet(false, true)) {
+            try {
+                timer.schedule(this::sweep, SWEEP_MILLIS, TimeUnit.MILLISECONDS);
+            } catch (RejectedExecutionException clientClosed) {
+                sweeping.set(false); // closing the client ends all calls
+            }
+        }
+    }
+
+    private void sweep() {
+        // This comes first. A call that arrives later schedules a sweep itself, and this sweep finds the others.
+        sweeping.set(false);
+        if (sweepAll()) {
+            sweepLater();
+        }
+    }
+
+    /** Fails the calls that have reached their deadline. Returns whether others are in flight. */
+    boolean sweepAll() {
+        long now = System.nanoTime();
+        boolean more = false;
+        for (NodePipeline pipeline : pipelines.values()) {
+            more |= pipeline.sweep(now);
+        }
+        return more;
+    }
+
+    /** Fails all calls and streams. Idempotent, does not block. */
+    @Override
+    public void close() {
+        closed = true;
+        channels.values().forEach(ManagedChannel::shutdownNow);
+        synchronized (streamConnections) {
+            streamConnections
+                    .values()
+                    .forEach(ofNode -> ofNode.forEach(connection -> connection.channel.shutdownNow()));
+        }
+    }
+
+    /** Receives the answers. Methods are called on a thread of the transport, one at a time, {@code ended} last. */
+    public interface StreamObserver<R> {
+        void next(R answer);
+
+        /** @param why never null, even if the node ended the stream without an error */
+        void ended(AittaException why);
+    }
+
+    /** Notes whether a call was written to a connection. If not, the node cannot have executed it. */
+    static final class SentMark extends ClientStreamTracer.Factory {
+        private final AtomicBoolean sent = new AtomicBoolean();
+
+        @Override
+        public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata headers) {
+            return new ClientStreamTracer() {
+                @Override
+                public void streamCreated(Attributes transport, Metadata headers) {
+                    sent.set(true);
+                }
+            };
+        }
+
+        boolean get() {
+            return sent.get();
+        }
+    }
+}

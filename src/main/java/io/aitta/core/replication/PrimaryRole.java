@@ -1,0 +1,523 @@
+package io.aitta.core.replication;
+
+import io.aitta.core.NodeId;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.ToLongFunction;
+
+/** The state and the work of a replica while it is primary. It exists for one term. */
+final class PrimaryRole {
+    /** The sending time that means "never". */
+    static final long NO_ACK = Long.MIN_VALUE;
+
+    private static final long NEVER = ReplicaCore.NEVER;
+    /** The maximum bytes of the log that the primary keeps on disk for peers that receive a copy. */
+    private static final long MAX_HELD_BYTES = 1L << 30;
+    /** A peer that lacks at most this number of full messages will have them soon. */
+    private static final long NEAR_MESSAGES = 4;
+
+    private final ReplicaCore core;
+    private final ReplicationConfig config;
+    private final Log log;
+    private final Term term;
+    /** The first entry of this term. */
+    private final LogIndex termStart;
+
+    private final Map<NodeId, Progress> peers = new LinkedHashMap<>();
+    private long commitNoticeAt = NEVER;
+    private long leaseConfirmedAt = NO_ACK;
+
+    /** Set from the request for a hand-over to its end. */
+    private Optional<NodeId> transferTarget = Optional.empty();
+
+    private long transferDeadline = NEVER;
+    /** Whether the lease was given up for the hand-over. It cannot be renewed in this term. */
+    private boolean transferSent;
+
+    PrimaryRole(ReplicaCore core, Term term) {
+        this.core = core;
+        this.config = core.config;
+        this.log = core.durable.log();
+        this.term = term;
+        this.termStart = log.lastIndex().next();
+    }
+
+    /** Puts the term's first entry into the log; its acknowledgement begins the lease. */
+    void begin(List<Step.Outgoing> out, Step step, long now) {
+        for (var node : core.durable.membership().all()) {
+            if (!node.equals(core.self)) {
+                peers.put(node, new Progress(node, termStart));
+            }
+        }
+        append(Command.NOOP, out, step, now);
+    }
+
+    // ---- proposals ----------------------------------------------------------------------------------------------
+
+    void propose(byte[] batch, Step step, long now) {
+        if (mayAppend(core.durable.membership(), step)) {
+            if (log.lastIndex().value() - core.commit().value() >= config.maxUncommitted()) {
+                step.decline(Effect.Reason.WINDOW_FULL, config.maxUncommitted() + " entries are uncommitted");
+            } else {
+                accept(new Command.Data(batch), step, now);
+            }
+        }
+    }
+
+    void change(Input.Change change, Step step, long now) {
+        var old = core.durable.membership();
+        var node = change.node();
+        if (!core.rules.changeMayBegin(log.membershipIndex(), termStart, core.commit())) {
+            step.decline(
+                    Effect.Reason.CHANGE_UNDER_WAY, "the membership at " + log.membershipIndex() + " is not committed");
+        } else if (change instanceof Input.Change.AddLearner && old.contains(node)) {
+            step.decline(Effect.Reason.ALREADY_A_MEMBER, node + " belongs to the group already");
+        } else if (change instanceof Input.Change.Promote && !old.isLearner(node)) {
+            step.decline(Effect.Reason.NOT_A_MEMBER, node + " is not a learner of the group");
+        } else if (change instanceof Input.Change.Promote && !isCaughtUp(node)) {
+            step.decline(Effect.Reason.NOT_CAUGHT_UP, node + " has not caught up");
+        } else if (change instanceof Input.Change.Remove && !old.contains(node)) {
+            step.decline(Effect.Reason.NOT_A_MEMBER, node + " does not belong to the group");
+        } else if (change instanceof Input.Change.Remove && node.equals(core.self)) {
+            step.decline(Effect.Reason.IS_PRIMARY, node + " is the primary: hand over first");
+        } else {
+            var changed = change instanceof Input.Change.AddLearner
+                    ? old.withLearner(node)
+                    : change instanceof Input.Change.Promote ? old.promoted(node) : old.without(node);
+            if (mayAppend(changed, step)) {
+                // A removed node must not learn of its removal: it may have the longest log, and could prevent
+                // elections without standing itself. But it gets the commit index, because it may wait for entries that
+                // it has proposed.
+                peers.values().stream()
+                        .filter(peer -> !changed.contains(peer.node) && isOnTheWay(peer))
+                        .forEach(peer -> sendEmptyAppend(peer, step.early(), now));
+                peers.keySet().removeIf(peer -> !changed.contains(peer));
+                accept(new Command.ChangeMembership(changed), step, now);
+            }
+        }
+    }
+
+    private boolean isOnTheWay(Progress peer) {
+        return peer.mode != Progress.Mode.SNAPSHOT && !core.unreachable.contains(peer.node);
+    }
+
+    /**
+     * Whether a learner may become a voter: it knows that it is a member, and lacks so little that waiting for it hardly delays
+     * commits.
+     */
+    private boolean isCaughtUp(NodeId node) {
+        var peer = peers.get(node);
+        return peer != null && peer.match.compareTo(log.membershipIndex()) >= 0 && isNear(peer);
+    }
+
+    /**
+     * Whether a peer lacks at most what may be in flight. A full window counts as near unless its entries are large.
+     */
+    private boolean isNear(Progress peer) {
+        return peer.mode != Progress.Mode.SNAPSHOT
+                && log.covers(peer.match)
+                && peer.match.plus(config.maxUncommitted()).compareTo(log.lastIndex()) >= 0
+                && log.bytesAfter(peer.match) <= NEAR_MESSAGES * config.maxAppendBytes();
+    }
+
+    GroupStatus group() {
+        var members = new HashMap<NodeId, GroupStatus.Peer>();
+        for (var node : core.durable.membership().all()) {
+            if (!node.equals(core.self)) {
+                var peer = peers.get(node);
+                boolean copying = peer != null && peer.mode == Progress.Mode.SNAPSHOT;
+                boolean reachable = !core.unreachable.contains(node);
+                members.put(
+                        node, new GroupStatus.Peer(matchOf(node), reachable, copying, reachable && isCaughtUp(node)));
+            }
+        }
+        return new GroupStatus(core.rules.changeMayBegin(log.membershipIndex(), termStart, core.commit()), members);
+    }
+
+    OptionalLong lagOf(NodeId node) {
+        var peer = peers.get(node);
+        boolean isKnown = peer != null && peer.mode != Progress.Mode.SNAPSHOT && log.covers(peer.match);
+        return isKnown ? OptionalLong.of(log.lastIndex().value() - peer.match.value()) : OptionalLong.empty();
+    }
+
+    private boolean mayAppend(Membership membership, Step step) {
+        if (isTransferring()) {
+            step.decline(Effect.Reason.TRANSFERRING, "the primary's role is being handed over");
+            return false;
+        }
+        if (core.reachableVoters(membership) < core.rules.quorum(membership)) {
+            step.decline(
+                    Effect.Reason.NO_QUORUM,
+                    "of the voters " + membership.voters() + ", "
+                            + membership.voters().stream()
+                                    .filter(core.unreachable::contains)
+                                    .toList()
+                            + " cannot be reached");
+            return false;
+        }
+        return true;
+    }
+
+    private void accept(Command command, Step step, long now) {
+        var index = append(command, step.early(), step, now);
+        step.effects().add(0, new Effect.Accepted(index, term));
+    }
+
+    private LogIndex append(Command command, List<Step.Outgoing> out, Step step, long now) {
+        var entry = new Entry(log.lastIndex().next(), term, command);
+        step.events().add(new BinlogEvent.Appended(List.of(entry)));
+        for (var peer : peers.values()) {
+            replicateTo(peer, List.of(entry), out, step, now);
+        }
+        return entry.index();
+    }
+
+    /** Called when the appended entries are durable on this replica. */
+    void onDurable(Step step, long now) {
+        var members = core.durable.membership();
+        peers.keySet().removeIf(node -> !members.contains(node));
+        for (var node : members.all()) {
+            if (!node.equals(core.self) && !peers.containsKey(node)) {
+                peers.put(node, new Progress(node, log.lastIndex()));
+            }
+        }
+        advanceCommit(step, now);
+        for (var peer : peers.values()) {
+            replicateTo(peer, List.of(), step.late(), step, now);
+        }
+        tryHandOver(step, now);
+    }
+
+    // ---- replicating to peers ---------------------------------------------------------------------------------------
+
+    /**
+     * Sends a peer the entries that it lacks, up to the limit of its window. {@code fresh} has entries that will be appended to
+     * the log, but are not in it yet.
+     */
+    private void replicateTo(Progress peer, List<Entry> fresh, List<Step.Outgoing> out, Step step, long now) {
+        var last = log.lastIndex().plus(fresh.size());
+        while (!core.unreachable.contains(peer.node)
+                && peer.mode != Progress.Mode.SNAPSHOT
+                && !peer.reading
+                && !peer.next.isAfter(last)
+                && peer.inFlight < (peer.mode == Progress.Mode.PROBE ? 1 : config.maxInFlight())) {
+            if (peer.needsCopy || !peer.next.isAfter(log.base())) {
+                offerSnapshot(peer, out, now);
+            } else if (peer.next.isAfter(log.lastIndex())) {
+                send(peer, peer.next.plus(-1), fresh, out, now);
+            } else if (log.isResident(peer.next)) {
+                var lacking = log.entries(peer.next, log.lastIndex(), config.maxAppendBytes());
+                send(peer, peer.next.plus(-1), lacking, out, now);
+            } else {
+                peer.reading = true;
+                peer.retryAt = now + config.retransmitNanos() * 16;
+                step.effects().add(new Effect.ReadLog(peer.node, peer.next, log.lastIndex(), config.maxAppendBytes()));
+            }
+        }
+    }
+
+    private void send(Progress peer, LogIndex previous, List<Entry> entries, List<Step.Outgoing> out, long now) {
+        out.add(appendMessage(peer, previous, entries, now));
+        var last = previous.plus(entries.size());
+        peer.commitIndexSent(core.commit(), last, now);
+        peer.sent(last, now + peer.answerTimeout(config.retransmitNanos()));
+    }
+
+    private Step.Outgoing appendMessage(Progress peer, LogIndex previous, List<Entry> entries, long now) {
+        return new Step.Outgoing(
+                peer.node,
+                new PeerMessage.Append(
+                        term,
+                        now,
+                        config.leaseNanos(),
+                        peer.match,
+                        previous,
+                        log.termAt(previous),
+                        entries,
+                        core.commit()));
+    }
+
+    private void offerSnapshot(Progress peer, List<Step.Outgoing> out, long now) {
+        peer.mode = Progress.Mode.SNAPSHOT;
+        if (peer.holdFrom == null) {
+            peer.holdFrom = core.commit().next();
+        }
+        peer.retryAt = now + config.retransmitNanos() * 4;
+        // Until an entry of this term is committed, the known commit index may be too low.
+        var least = LogIndex.max(core.commit(), termStart);
+        out.add(new Step.Outgoing(
+                peer.node, new PeerMessage.SnapshotOffer(term, now, config.leaseNanos(), least, peer.copyRequest)));
+    }
+
+    /**
+     * The first entry that must stay in the log for peers that receive a copy; empty if there is none. Without these entries, a
+     * copy would be outdated when it is complete. If they exceed {@link #MAX_HELD_BYTES}, none are kept.
+     */
+    Optional<LogIndex> heldFrom() {
+        return peers.values().stream()
+                .filter(peer -> peer.holdFrom != null && !core.unreachable.contains(peer.node))
+                .map(peer -> LogIndex.max(peer.holdFrom, log.base().next()))
+                .min(LogIndex::compareTo)
+                .filter(from -> log.bytesAfter(from.plus(-1)) <= MAX_HELD_BYTES);
+    }
+
+    /** Sends a message without entries, to renew the lease, or to announce the commit index or this primary. */
+    private void sendEmptyAppend(Progress peer, List<Step.Outgoing> out, long now) {
+        var previous = LogIndex.max(peer.match, log.base());
+        out.add(appendMessage(peer, previous, List.of(), now));
+        peer.commitIndexSent(core.commit(), previous, now);
+        if (core.commit().isAfter(peer.commitKnown)) {
+            peer.retryAt = Math.min(peer.retryAt, now + peer.answerTimeout(config.retransmitNanos()));
+        }
+    }
+
+    void logRead(Input.LogRead read, Step step, long now) {
+        var peer = peers.get(read.peer());
+        if (peer == null || !peer.reading) {
+            return;
+        }
+        peer.reading = false;
+        peer.retryAt = now + peer.answerTimeout(config.retransmitNanos());
+        boolean fits = !read.entries().isEmpty()
+                && read.entries().get(0).index().equals(peer.next)
+                && peer.next.isAfter(log.base())
+                && read.entries().stream().allMatch(this::isInLog);
+        if (fits) {
+            send(peer, peer.next.plus(-1), List.copyOf(read.entries()), step.early(), now);
+        }
+    }
+
+    private boolean isInLog(Entry entry) {
+        return log.covers(entry.index()) && log.termAt(entry.index()).equals(entry.term());
+    }
+
+    /** Sends a message immediately to a peer that has come back or does not know this primary. */
+    void announceTo(NodeId node, Step step, long now) {
+        var peer = peers.get(node);
+        if (peer != null) {
+            peer.announced();
+            sendEmptyAppend(peer, step.early(), now);
+            replicateTo(peer, List.of(), step.early(), step, now);
+        }
+    }
+
+    // ---- answers ------------------------------------------------------------------------------------------------
+
+    void onReply(NodeId from, PeerMessage.AppendReply reply, Step step, long now) {
+        var peer = peers.get(from);
+        boolean refusesAnEarlierTerm = !reply.accepted() && reply.sentNanos() == NO_ACK;
+        if (peer == null || refusesAnEarlierTerm || !peer.counts(reply.sentNanos())) {
+            return;
+        }
+        peer.lastAckedSend = Math.max(peer.lastAckedSend, reply.sentNanos());
+        peer.retries = 0;
+        if (reply.accepted()) {
+            Invariant.check(
+                    !reply.index().isAfter(log.lastIndex()),
+                    "%s acknowledges %s, beyond %s",
+                    from,
+                    reply.index(),
+                    log.lastIndex());
+            peer.accepted(reply.index(), reply.sentNanos(), log.base());
+            peer.releaseHeld(log.lastIndex(), config.maxUncommitted());
+        } else if (wantsCopy(reply)) {
+            boolean hasForgotten = reply.index().equals(LogIndex.ZERO) && peer.match.isAfter(LogIndex.ZERO);
+            if (hasForgotten || reply.copyRequest() != peer.copyRequest) {
+                peer.forgot(reply.copyRequest(), now);
+            }
+            peer.needsCopy = true;
+            if (peer.mode != Progress.Mode.SNAPSHOT) {
+                offerSnapshot(peer, step.early(), now);
+            }
+        } else if (peer.mode != Progress.Mode.SNAPSHOT) {
+            peer.rejected(LogIndex.min(reply.index(), log.lastIndex()));
+        }
+        advanceCommit(step, now);
+        replicateTo(peer, List.of(), step.early(), step, now);
+        if (peer.mode != Progress.Mode.SNAPSHOT && !peer.reading) {
+            boolean waiting = peer.inFlight > 0
+                    || log.lastIndex().isAfter(peer.match)
+                    || core.commit().isAfter(peer.commitKnown);
+            peer.retryAt = waiting ? now + peer.answerTimeout(config.retransmitNanos()) : NEVER;
+        }
+        if (peer.needsCommitIndex(core.commit())) {
+            commitNoticeAt = Math.min(commitNoticeAt, now + config.commitNoticeNanos());
+        }
+        tryHandOver(step, now);
+    }
+
+    /**
+     * Whether a peer needs a copy. A peer whose log was longer than this one was given up in a recovery, and cannot
+     * know it.
+     */
+    private boolean wantsCopy(PeerMessage.AppendReply rejection) {
+        return rejection.index().equals(LogIndex.ZERO)
+                || rejection.index().isAfter(log.lastIndex().next());
+    }
+
+    private void advanceCommit(Step step, long now) {
+        long last = log.lastIndex().value();
+        var agreed = new LogIndex(Math.min(last, reachedByQuorum(peer -> peer.match.value(), last, 0)));
+        if (agreed.isAfter(core.commit()) && core.rules.mayCommitByCount(log.termAt(agreed), term)) {
+            core.handOut(agreed, step);
+            commitNoticeAt = Math.min(commitNoticeAt, now + config.commitNoticeNanos());
+        }
+    }
+
+    /**
+     * The highest value that a quorum of the voters has reached.
+     *
+     * @param own the value of this replica
+     * @param unknown the value of a voter whose progress is not known yet
+     */
+    private long reachedByQuorum(ToLongFunction<Progress> ofPeer, long own, long unknown) {
+        var membership = core.durable.membership();
+        var values = new long[membership.voters().size()];
+        for (int i = 0; i < values.length; i++) {
+            var voter = membership.voters().get(i);
+            var peer = peers.get(voter);
+            if (peer != null) {
+                values[i] = ofPeer.applyAsLong(peer);
+            } else {
+                values[i] = voter.equals(core.self) ? own : unknown;
+            }
+        }
+        Arrays.sort(values);
+        return values[values.length - core.rules.quorum(membership)];
+    }
+
+    private LogIndex matchOf(NodeId voter) {
+        var peer = peers.get(voter);
+        return peer == null ? LogIndex.ZERO : LogIndex.min(peer.match, log.lastIndex());
+    }
+
+    // ---- lease --------------------------------------------------------------------------------------------------
+
+    boolean isServing() {
+        return core.rules.mayServe(termStart, core.commit(), transferSent);
+    }
+
+    /** The end of the lease. Until then, a majority has promised to vote for nobody else. */
+    long leaseUntil() {
+        long since = reachedByQuorum(peer -> peer.lastAckedSend, NEVER, NO_ACK);
+        return since == NEVER || since == NO_ACK ? since : since + config.leaseNanos();
+    }
+
+    void confirmLease(Step step, long now) {
+        boolean underWay = leaseConfirmedAt != NO_ACK && now - leaseConfirmedAt < config.commitNoticeNanos();
+        if (!underWay) {
+            leaseConfirmedAt = now;
+            for (var peer : peers.values()) {
+                if (!core.unreachable.contains(peer.node)
+                        && core.durable.membership().isVoter(peer.node)) {
+                    sendEmptyAppend(peer, step.early(), now);
+                }
+            }
+        }
+    }
+
+    // ---- hand-over ----------------------------------------------------------------------------------------------
+
+    boolean isTransferring() {
+        return transferTarget.isPresent();
+    }
+
+    void transfer(Optional<NodeId> wanted, Step step, long now) {
+        if (isTransferring()) {
+            step.decline(Effect.Reason.TRANSFERRING, "handing over to " + transferTarget.get() + " already");
+            return;
+        }
+        var target = wanted.or(this::bestSuccessor);
+        if (target.isEmpty()) {
+            step.decline(Effect.Reason.NO_QUORUM, "no other voter can be reached");
+        } else if (target.get().equals(core.self)) {
+            step.decline(Effect.Reason.IS_PRIMARY, core.self + " is the primary already");
+        } else if (!core.durable.membership().isVoter(target.get())) {
+            step.decline(Effect.Reason.NOT_A_MEMBER, target.get() + " is not a voter of the group");
+        } else if (core.unreachable.contains(target.get())) {
+            step.decline(Effect.Reason.NO_QUORUM, target.get() + " cannot be reached");
+        } else if (!isNear(peers.get(target.get()))) {
+            // Requests would wait until the target has received everything that it lacks.
+            step.decline(Effect.Reason.NOT_CAUGHT_UP, target.get() + " has not caught up");
+        } else {
+            transferTarget = target;
+            transferDeadline = now + config.transferNanos();
+            replicateTo(peers.get(target.get()), List.of(), step.early(), step, now);
+            tryHandOver(step, now);
+        }
+    }
+
+    private Optional<NodeId> bestSuccessor() {
+        var candidates = new ArrayList<>(core.durable.membership().voters());
+        candidates.removeIf(node -> node.equals(core.self) || core.unreachable.contains(node));
+        return candidates.stream().max((a, b) -> matchOf(a).compareTo(matchOf(b)));
+    }
+
+    private void tryHandOver(Step step, long now) {
+        if (isTransferring() && !transferSent && isServing() && step.events().isEmpty()) {
+            var target = transferTarget.get();
+            if (matchOf(target).equals(log.lastIndex())
+                    && core.durable.membership().isVoter(target)) {
+                transferSent = true;
+                transferDeadline = now + config.transferNanos();
+                step.sendLate(target, new PeerMessage.TransferNow(term));
+            }
+        }
+    }
+
+    /** Ends the hand-over if its target is lost. */
+    void peerLost(NodeId node, long now) {
+        if (transferTarget.isPresent() && transferTarget.get().equals(node)) {
+            transferDeadline = now;
+        }
+    }
+
+    // ---- time ---------------------------------------------------------------------------------------------------
+
+    long wakeAt() {
+        long at = Math.min(commitNoticeAt, transferDeadline);
+        for (var peer : peers.values()) {
+            if (!core.unreachable.contains(peer.node)) {
+                at = Math.min(at, peer.retryAt);
+            }
+        }
+        return at;
+    }
+
+    /** @return whether the term must be given up because a hand-over has failed */
+    boolean wakeUp(Step step, long now) {
+        if (now >= transferDeadline) {
+            if (transferSent) {
+                return true;
+            }
+            transferTarget = Optional.empty();
+            transferDeadline = NEVER;
+        }
+        boolean notice = now >= commitNoticeAt;
+        if (notice) {
+            commitNoticeAt = NEVER;
+        }
+        for (var peer : peers.values()) {
+            if (core.unreachable.contains(peer.node)) {
+                continue;
+            }
+            if (now >= peer.retryAt) {
+                peer.retry();
+                replicateTo(peer, List.of(), step.early(), step, now);
+                if (peer.retryAt == NEVER && core.commit().isAfter(peer.commitKnown)) {
+                    sendEmptyAppend(peer, step.early(), now);
+                }
+            }
+            if (notice && peer.needsCommitIndex(core.commit())) {
+                sendEmptyAppend(peer, step.early(), now);
+            }
+        }
+        return false;
+    }
+}

@@ -1,0 +1,116 @@
+package io.aitta.gateway.grpc;
+
+import com.google.protobuf.Message;
+import io.aitta.core.PartitionId;
+import io.aitta.gateway.Call;
+import io.aitta.gateway.keys.PartitionRequest;
+import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/**
+ * Collects calls that arrived together, and sends those of one partition together: its writes in their order, and its
+ * reads separately. Used by one thread.
+ */
+final class CallBatch {
+    private final PartitionAccess partitions;
+    private final Map<PartitionId, Group> writes = new LinkedHashMap<>();
+    private final Map<PartitionId, Group> reads = new LinkedHashMap<>();
+
+    CallBatch(PartitionAccess partitions) {
+        this.partitions = partitions;
+    }
+
+    void add(PartitionRequest<?> request, Call call, OpenCall open) {
+        request.describe(call.facts());
+        var groups = request instanceof PartitionRequest.Write ? writes : reads;
+        PartitionId partition = request.target().partition();
+        Group group = groups.get(partition);
+        if (group == null || !group.takes(request, call)) {
+            if (group != null) {
+                // This call cannot join the group, so the group must be sent before it.
+                group.begin();
+            }
+            group = new Group(request, call.deadlineNanos());
+            groups.put(partition, group);
+        }
+        group.contents.add(request.content());
+        group.calls.add(new One(request, call, open));
+    }
+
+    /** Sends the gathered requests to their partitions. */
+    void begin() {
+        writes.values().forEach(Group::begin);
+        writes.clear();
+        reads.values().forEach(Group::begin);
+        reads.clear();
+    }
+
+    private record One(PartitionRequest<?> request, Call call, OpenCall open) {
+        void written(WriteAnswer answer) {
+            answer(() -> ((PartitionRequest.Write<?>) request).response(answer, call));
+        }
+
+        void answer(Supplier<Message> response) {
+            try {
+                open.answer(response.get());
+            } catch (RuntimeException failure) {
+                open.fail(failure);
+            }
+        }
+    }
+
+    /** Requests of one kind for one partition, with the same deadline. */
+    private final class Group {
+        private final PartitionRequest<?> first;
+        private final long deadlineNanos;
+        private final List<byte[]> contents = new ArrayList<>();
+        private final List<One> calls = new ArrayList<>();
+
+        Group(PartitionRequest<?> first, long deadlineNanos) {
+            this.first = first;
+            this.deadlineNanos = deadlineNanos;
+        }
+
+        boolean takes(PartitionRequest<?> request, Call call) {
+            return call.deadlineNanos() == deadlineNanos && request.mayJoin(first);
+        }
+
+        void begin() {
+            PartitionId partition = first.target().partition();
+            try {
+                if (first instanceof PartitionRequest.Write<?> write) {
+                    partitions.writeAll(
+                            partition,
+                            contents,
+                            write.acknowledgement(),
+                            deadlineNanos,
+                            (position, answer) -> calls.get(position).written(answer));
+                } else {
+                    partitions
+                            .read(partition, contents, ((PartitionRequest.Read<?>) first).level(), deadlineNanos)
+                            .whenComplete(this::read);
+                }
+            } catch (RuntimeException failure) {
+                calls.forEach(one -> one.open.fail(failure));
+            }
+        }
+
+        private void read(ReadAnswer answer, Throwable failure) {
+            for (int i = 0; i < calls.size(); i++) {
+                int position = i;
+                One one = calls.get(i);
+                if (failure == null) {
+                    one.answer(() -> ((PartitionRequest.Read<?>) one.request).response(answer, position));
+                } else {
+                    one.open.fail(failure);
+                }
+            }
+        }
+    }
+}

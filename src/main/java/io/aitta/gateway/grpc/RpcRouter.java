@@ -1,0 +1,300 @@
+package io.aitta.gateway.grpc;
+
+import com.google.protobuf.Message;
+import io.aitta.config.GrpcSettings;
+import io.aitta.gateway.Admission;
+import io.aitta.gateway.Call;
+import io.aitta.gateway.CallFacts;
+import io.aitta.gateway.CallRecorder;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Origin;
+import io.aitta.gateway.Problem;
+import io.aitta.gateway.SafeText;
+import io.aitta.metrics.RequestMetrics;
+import io.grpc.Status;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.actor.ClassicActorSystemProvider;
+import org.apache.pekko.grpc.GrpcProtocol;
+import org.apache.pekko.grpc.ProtobufSerializer;
+import org.apache.pekko.grpc.Trailers;
+import org.apache.pekko.grpc.internal.GrpcProtocolNative;
+import org.apache.pekko.grpc.internal.Identity$;
+import org.apache.pekko.grpc.javadsl.GrpcExceptionHandler;
+import org.apache.pekko.grpc.javadsl.GrpcMarshalling;
+import org.apache.pekko.grpc.javadsl.MetadataBuilder;
+import org.apache.pekko.http.javadsl.model.HttpEntity;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.model.StatusCodes;
+import org.apache.pekko.japi.Function;
+import org.apache.pekko.japi.pf.PFBuilder;
+import org.apache.pekko.stream.Materializer;
+import org.apache.pekko.stream.SharedKillSwitch;
+import org.apache.pekko.stream.SystemMaterializer;
+import org.apache.pekko.stream.javadsl.Sink;
+import org.apache.pekko.stream.javadsl.Source;
+import org.apache.pekko.util.ByteString;
+import scala.PartialFunction;
+
+/**
+ * Connects HTTP/2 requests with the methods of the services: it checks limits, deadline, framing and size, decodes the
+ * request, and turns errors into gRPC statuses. Pekko gRPC's generated handlers lack these four checks, decompress
+ * without a limit, compress every answer if the client allows it, and run a stream for each request. Here a request
+ * that arrived whole is decoded and passed on directly. Thread-safe.
+ */
+final class RpcRouter {
+    private static final Set<String> GRPC_CONTENT = Set.of("grpc", "grpc+proto");
+    /** How long the rest of a request that was refused is read and dropped, so that its client sees the answer. */
+    private static final Duration DRAIN_TIME = Duration.ofSeconds(10);
+    /** Converts any failure to a gRPC status with google.rpc details, in the form that Pekko gRPC needs. */
+    private static final Function<ActorSystem, Function<Throwable, Trailers>> TRAILERS =
+            system -> failure -> trailers(Problem.of(failure));
+
+    private final Map<String, Rpc> methods = new HashMap<>();
+    private final BiFunction<Authorizer.Rights, Origin, PipelineStage> sessions;
+    private final SharedKillSwitch streams;
+    private final Authorizer authorizer;
+    private final CallRecorder recorder;
+    private final RequestMetrics.Operation unknown;
+    private final Admission admission;
+    private final GrpcSettings settings;
+    private final ClassicActorSystemProvider system;
+    private final Materializer materializer;
+    private final GrpcProtocol.GrpcProtocolWriter writer = GrpcProtocolNative.newWriter(Identity$.MODULE$);
+
+    /**
+     * @param sessions makes the stage that answers one call of {@code Kv.Pipeline}
+     * @param streams ends the streams when the port is closed
+     */
+    RpcRouter(
+            Collection<Rpc> rpcs,
+            BiFunction<Authorizer.Rights, Origin, PipelineStage> sessions,
+            SharedKillSwitch streams,
+            Authorizer authorizer,
+            Admission admission,
+            GrpcSettings settings,
+            CallRecorder recorder,
+            ClassicActorSystemProvider system) {
+        rpcs.forEach(rpc -> methods.put("/" + rpc.method.getService().getFullName() + "/" + rpc.method.getName(), rpc));
+        this.sessions = sessions;
+        this.streams = streams;
+        this.authorizer = authorizer;
+        this.recorder = recorder;
+        this.unknown = recorder.unknownOperation();
+        this.admission = admission;
+        this.settings = settings;
+        this.system = system;
+        this.materializer = SystemMaterializer.get(system).materializer();
+    }
+
+    CompletionStage<HttpResponse> handle(HttpRequest request) {
+        if (!GRPC_CONTENT.contains(request.entity().getContentType().mediaType().subType())) {
+            return refused(
+                    request,
+                    HttpResponse.create()
+                            .withStatus(StatusCodes.UNSUPPORTED_MEDIA_TYPE)
+                            .withEntity("This port speaks gRPC over HTTP/2 (content type application/grpc).\n"));
+        }
+        String path = request.getUri().getPathString();
+        Rpc rpc = methods.get(path);
+        var facts = new CallFacts(rpc == null ? unknown : rpc.operation, Origin.of(request), System.nanoTime());
+        if (rpc == null) {
+            String message = "there is no method " + SafeText.shortened(path) + " here; server reflection lists all";
+            return refused(request, error(facts, Problem.of(ErrorReason.METHOD_UNKNOWN, message)));
+        }
+        Authorizer.Rights rights;
+        Call call;
+        Admission.Ticket ticket;
+        try {
+            rights = authorizer.authenticate(rpc.permission, request);
+            call = Call.of(request, settings, facts);
+            if (rpc.method.isClientStreaming()) {
+                return CompletableFuture.completedFuture(session(request, rights, facts.origin));
+            }
+            ticket = admission.request();
+        } catch (Problem refused) {
+            return refused(request, error(facts, refused));
+        }
+        return one(rpc, request, rights, call, ticket);
+    }
+
+    /** Passes a request to {@code handler}, a service of Pekko gRPC, if the caller is known. */
+    CompletionStage<HttpResponse> ifKnown(
+            HttpRequest request,
+            org.apache.pekko.japi.function.Function<HttpRequest, CompletionStage<HttpResponse>> handler)
+            throws Exception {
+        try {
+            authorizer.caller(request, SafeText.shortened(request.getUri().getPathString()));
+        } catch (Problem refused) {
+            return refused(request, error(new CallFacts(unknown, Origin.of(request), System.nanoTime()), refused));
+        }
+        return handler.apply(request);
+    }
+
+    /** Answers a session. It has no deadline and does not count as a request; its calls count one by one. */
+    private HttpResponse session(HttpRequest request, Authorizer.Rights rights, Origin origin) {
+        Source<byte[], NotUsed> messages = request.entity()
+                .getDataBytes()
+                .via(new FrameSplitter(settings.maxMessageBytes(), DRAIN_TIME, Optional.empty()))
+                .mapMaterializedValue(unused -> NotUsed.getInstance());
+        return streamed(messages.via(sessions.apply(rights, origin)).map(answer -> (Message) answer));
+    }
+
+    private CompletionStage<HttpResponse> one(
+            Rpc rpc, HttpRequest request, Authorizer.Rights rights, Call call, Admission.Ticket ticket) {
+        CompletionStage<HttpResponse> response;
+        if (request.entity() instanceof HttpEntity.Strict whole) {
+            response = answerNow(rpc, whole.getData(), rights, call, ticket);
+        } else {
+            response = request.entity()
+                    .getDataBytes()
+                    .takeWithin(Duration.ofNanos(call.remainingNanos()).plus(DRAIN_TIME))
+                    .via(new FrameSplitter(settings.maxMessageBytes(), DRAIN_TIME, Optional.of(ticket)))
+                    .runWith(Sink.<byte[]>lastOption(), materializer)
+                    // Without the copy, Scala's future would run the next steps in the common pool, not on this thread.
+                    .toCompletableFuture()
+                    .copy()
+                    .thenCompose(only -> {
+                        byte[] message = only.orElseThrow(MessageFrame::notOneMessage);
+                        return answer(rpc, rpc.read(message, 0), rights, call);
+                    })
+                    .exceptionally(failure -> error(call.facts(), failure));
+        }
+        return response.whenComplete((answered, failure) -> ticket.close());
+    }
+
+    private CompletionStage<HttpResponse> answerNow(
+            Rpc rpc, ByteString frame, Authorizer.Rights rights, Call call, Admission.Ticket ticket) {
+        try {
+            ticket.hold(frame.size());
+            Message message =
+                    rpc.read(MessageFrame.checked(frame, settings.maxMessageBytes()), MessageFrame.HEADER_BYTES);
+            return answer(rpc, message, rights, call).exceptionally(failure -> error(call.facts(), failure));
+        } catch (RuntimeException failure) {
+            return CompletableFuture.completedFuture(error(call.facts(), failure));
+        }
+    }
+
+    private CompletionStage<HttpResponse> answer(Rpc rpc, Message message, Authorizer.Rights rights, Call call) {
+        call.facts().setTable(rpc.tableOf(message));
+        rights.admit(rpc.permission, message);
+        if (call.isExpired()) {
+            throw Problem.of(
+                    ErrorReason.DEADLINE_EXCEEDED,
+                    "the deadline passed before the request was started, so nothing has happened");
+        }
+        if (rpc.method.isServerStreaming()) {
+            return CompletableFuture.completedFuture(stream(rpc, message, rights, call));
+        }
+        return rights.audited(message, () -> rpc.answer(message, call)).thenApply(answer -> response(answer, call));
+    }
+
+    private HttpResponse response(Message message, Call call) {
+        recorder.done(call.facts());
+        return GrpcMarshalling.marshal(message, MessageSerializer.INSTANCE, writer, system, TRAILERS);
+    }
+
+    private HttpResponse streamed(Source<Message, NotUsed> answers) {
+        return GrpcMarshalling.marshalStream(answers, MessageSerializer.INSTANCE, writer, system, TRAILERS);
+    }
+
+    /**
+     * Answers with a stream. It counts as open only from its start, because some streams are never started.
+     */
+    private HttpResponse stream(Rpc rpc, Message message, Authorizer.Rights rights, Call call) {
+        return streamed(Source.lazySource(() -> admitted(rpc, message, rights, call))
+                .mapMaterializedValue(started -> NotUsed.getInstance()));
+    }
+
+    private Source<Message, NotUsed> admitted(Rpc rpc, Message message, Authorizer.Rights rights, Call call) {
+        Admission.Ticket ticket;
+        try {
+            ticket = admission.stream();
+        } catch (Problem refused) {
+            recorder.streamFailed(call.facts(), refused);
+            return Source.failed(refused);
+        }
+        Source<? extends Message, NotUsed> answers;
+        try {
+            answers = rpc.stream(message, call).via(streams.flow());
+        } catch (RuntimeException refused) {
+            ticket.close();
+            var problem = Problem.of(refused).ofRequest(call.facts().requestId());
+            recorder.streamFailed(call.facts(), problem);
+            return Source.failed(problem);
+        }
+        return answers.map(answer -> {
+                    // The permission may have been withdrawn since the stream began.
+                    rights.require(message);
+                    return (Message) answer;
+                })
+                .mapError(known(call.facts()))
+                .watchTermination((unused, done) -> {
+                    done.whenComplete((end, failure) -> {
+                        ticket.close();
+                        if (failure == null) {
+                            recorder.streamDone(call.facts());
+                        } else {
+                            recorder.streamFailed(call.facts(), Problem.of(failure));
+                        }
+                    });
+                    return NotUsed.getInstance();
+                });
+    }
+
+    /** Converts any failure to a {@link Problem} immediately, so that an unexpected one is logged only once. */
+    private static PartialFunction<Throwable, Throwable> known(CallFacts facts) {
+        return new PFBuilder<Throwable, Throwable>()
+                .match(Throwable.class, failure -> Problem.of(failure).ofRequest(facts.requestId()))
+                .build();
+    }
+
+    private HttpResponse error(CallFacts facts, Throwable failure) {
+        var problem = Problem.of(failure);
+        recorder.failed(facts, problem);
+        var told = problem.ofRequest(facts.requestId());
+        return GrpcExceptionHandler.standard(told, TRAILERS, writer, system);
+    }
+
+    private static Trailers trailers(Problem problem) {
+        Status status = Status.fromCodeValue(problem.code().getNumber()).withDescription(problem.message());
+        var details = new MetadataBuilder()
+                .addBinary(
+                        "grpc-status-details-bin",
+                        ByteString.fromArrayUnsafe(problem.toStatus().toByteArray()));
+        return new Trailers(status, details.build());
+    }
+
+    /** Cancelling the rest of the request would reset the stream before its answer is sent; so it is read and dropped. */
+    private CompletionStage<HttpResponse> refused(HttpRequest request, HttpResponse response) {
+        if (!(request.entity() instanceof HttpEntity.Strict)) {
+            request.entity().getDataBytes().takeWithin(DRAIN_TIME).runWith(Sink.ignore(), materializer);
+        }
+        return CompletableFuture.completedFuture(response);
+    }
+
+    /** Only writes: requests are read by {@link Rpc#read}. */
+    private enum MessageSerializer implements ProtobufSerializer<Message> {
+        INSTANCE;
+
+        @Override
+        public ByteString serialize(Message message) {
+            return ByteString.fromArrayUnsafe(message.toByteArray());
+        }
+
+        @Override
+        public Message deserialize(ByteString bytes) {
+            throw new UnsupportedOperationException("requests are read by their own parser");
+        }
+    }
+}

@@ -1,0 +1,178 @@
+package io.aitta.gateway.scan;
+
+import com.google.protobuf.ByteString;
+import io.aitta.core.PartitionId;
+import io.aitta.core.kv.Operations;
+import io.aitta.gateway.Call;
+import io.aitta.gateway.ErrorReason;
+import io.aitta.gateway.Problem;
+import io.aitta.gateway.RoutingTable;
+import io.aitta.gateway.SafeText;
+import io.aitta.gateway.keys.MultiWrite;
+import io.aitta.gateway.keys.PartitionRequest;
+import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.Acknowledgement;
+import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.ScanAnswer;
+import io.aitta.partition.PartitionAccess.ScanQuery;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.proto.record.v1.Condition;
+import io.aitta.proto.record.v1.DeleteOutcome;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.Position;
+import io.aitta.store.ReplicaStore.Row;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
+
+/**
+ * The keys of a range that have one hash tag. They are not neighbours, so they are read from one snapshot of their partition,
+ * page by page. If the snapshot is lost, the request fails; it never continues in another snapshot.
+ *
+ * @param part must have a hash tag, and so only one partition
+ */
+record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart part, Call call) {
+    static final int PAGE_ROWS = 512;
+    /** The maximum bytes of keys and values in a page. One more row may be in it. */
+    static final int PAGE_BYTES = 256 << 10;
+
+    /** The answer to a FAST removal counts as a removed key. */
+    private static final Outcome ORDERED = Outcome.newBuilder()
+            .setDelete(DeleteOutcome.newBuilder().setExisted(true))
+            .build();
+
+    /**
+     * Visits all keys. Only one page is in memory.
+     *
+     * @param visitor receives every page, which can be empty. The next page follows when the returned stage completes. If the
+     *     stage fails, so does the visit
+     * @return the log index of the snapshot; fails with a {@link Problem} if the partition cannot be read to its end
+     */
+    CompletionStage<Long> visit(ReadLevel level, boolean keysOnly, Function<List<Row>, CompletionStage<?>> visitor) {
+        var snapshot = new AtomicReference<>("");
+        return CompletableFuture.completedFuture(null)
+                .thenCompose(begin -> visitAfter(null, snapshot, level, keysOnly, visitor))
+                .whenComplete((index, failure) -> {
+                    if (failure != null && !snapshot.get().isEmpty()) {
+                        partitions.giveUp(partition, snapshot.get());
+                    }
+                });
+    }
+
+    private CompletionStage<Long> visitAfter(
+            ByteString after,
+            AtomicReference<String> snapshot,
+            ReadLevel level,
+            boolean keysOnly,
+            Function<List<Row>, CompletionStage<?>> visitor) {
+        if (call.isExpired()) {
+            throw Problem.of(
+                    ErrorReason.DEADLINE_EXCEEDED,
+                    "the deadline passed before all keys with the hash tag were looked at");
+        }
+        var query = new ScanQuery(
+                part.span(), part.tag(), after, PAGE_ROWS, PAGE_BYTES, keysOnly, snapshot.get(), false, false);
+        return partitions.scan(partition, query, level, call.deadlineNanos()).thenCompose(answer -> {
+            if (answer instanceof ScanAnswer.Refused refused) {
+                throw problem(refused.refusal());
+            }
+            var page = (ScanAnswer.Page) answer;
+            ByteString next = page.rows().next();
+            snapshot.set(page.snapshot());
+            return visitor.apply(page.rows().rows())
+                    .thenCompose(done -> next == null
+                            ? CompletableFuture.completedFuture(page.index())
+                            : visitAfter(next, snapshot, level, keysOnly, visitor));
+        });
+    }
+
+    /** Converts a refusal. The client did not ask for a scan, so SCAN_EXPIRED becomes an error that invites a retry. */
+    private Problem problem(Refusal refusal) {
+        return refusal.reason() == Reason.SCAN_EXPIRED
+                ? Problem.of(
+                        ErrorReason.NO_PRIMARY,
+                        "the node that scanned " + partition
+                                + " was lost, or has too many other scans; send the request again")
+                : Problem.of(refusal);
+    }
+
+    /**
+     * Removes all keys, page by page. Each key is removed only if it still has the version that the scan has seen, so later
+     * writes are kept. Each removal is atomic, all together are not.
+     *
+     * <p>The writes have no session, because repeating them does no harm: a removal that arrives late finds another version,
+     * or no key.
+     *
+     * @return the partition's log index; fails with a {@link Problem}
+     */
+    CompletionStage<Position> remove(Acknowledgement acknowledgement) {
+        var removal = new Removal();
+        return visit(ReadLevel.STRONG, true, rows -> {
+                    var writes = new MultiWrite();
+                    for (Row row : rows) {
+                        var unchanged = Condition.newBuilder()
+                                .setVersion(row.value().version())
+                                .build();
+                        writes.add(partition, Operations.delete(row.key(), unchanged, false, null));
+                    }
+                    return writes.run(partitions, acknowledgement, call).thenAccept(removal::take);
+                })
+                .handle((snapshotIndex, failure) -> {
+                    if (failure != null) {
+                        throw removal.ended(Problem.of(failure));
+                    }
+                    return RoutingTable.position(partition, Math.max(removal.index, snapshotIndex));
+                });
+    }
+
+    /** The progress of a removal. Used by one thread at a time. */
+    private final class Removal {
+        /** The number of removed keys; with FAST, of ordered removals. */
+        private long removed;
+        /** The log index of the last step that removed keys; 0 if none did. */
+        private long index;
+
+        void take(MultiWrite.Done done) {
+            Problem worst = null;
+            for (WriteAnswer answer : done.answers()) {
+                try {
+                    DeleteOutcome outcome =
+                            PartitionRequest.outcome(answer, ORDERED, call).getDelete();
+                    if (outcome.getExisted() && !outcome.getNotApplied()) {
+                        removed++;
+                    }
+                } catch (Problem failed) {
+                    if (worst == null || failed.isOutcomeUnknown()) {
+                        worst = failed;
+                    }
+                }
+            }
+            done.positions().forEach(position -> index = Math.max(index, position.getIndex()));
+            if (worst != null) {
+                throw worst;
+            }
+        }
+
+        /** The error to report. If keys were removed before it, the outcome is neither done nor refused, but unknown. */
+        Problem ended(Problem problem) {
+            if (removed == 0 && !problem.isOutcomeUnknown()) {
+                return problem;
+            }
+            return Problem.outcomeUnknown(
+                    String.format(
+                            Locale.ROOT,
+                            "the removal of the keys with the hash tag '%s' ended after %,d of them were removed: %s: %s;"
+                                    + " send the same request again to remove the rest",
+                            SafeText.escaped(part.tag()),
+                            removed,
+                            problem.reason(),
+                            problem.message()),
+                    call.isExpired());
+        }
+    }
+}

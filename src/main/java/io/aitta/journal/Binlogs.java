@@ -1,0 +1,142 @@
+package io.aitta.journal;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Reads binlogs and removes their old rows, without the actors that own them. Futures complete on the journal's own threads, so
+ * hand their results to an actor ({@code pipeToSelf}) and do not block.
+ *
+ * <p>Rows are removed one piece at a time, in the same transaction as other waiting writes. A crash between two pieces leaves a
+ * shorter binlog, never one with a gap. Removing rows that do not exist does nothing.
+ */
+public class Binlogs {
+    private final Journal journal;
+    /** Completes with the last piece that was removed. */
+    private CompletionStage<?> lastPiece = CompletableFuture.completedFuture(null);
+
+    Binlogs(Journal journal) {
+        this.journal = journal;
+    }
+
+    /** One event, as bytes. */
+    public record Row(long sequenceNumber, byte[] event) {}
+
+    /** A number of rows and their bytes of payload. */
+    public record Size(long rows, long bytes) {}
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    /**
+     * The events from one sequence number to another, both included, in order: as many as fit into so many bytes of stored
+     * payload, but at least one if there is any. Purged events are left out.
+     *
+     * @return fails with {@link JournalException} if the database cannot be read, or too many reads wait
+     */
+    public CompletionStage<List<Row>> read(String persistenceId, long fromSequence, long toSequence, long maxBytes) {
+        return journal.read(persistenceId, List.of(), (rows, replica) -> {
+            var found = new ArrayList<Row>();
+            for (EventRow row : rows.events(replica, fromSequence, toSequence, maxBytes)) {
+                found.add(new Row(row.sequenceNumber(), row.payload()));
+            }
+            return found;
+        });
+    }
+
+    /** The number of rows and the bytes of payload of a persistence id. */
+    public CompletionStage<Size> size(String persistenceId) {
+        return journal.read(persistenceId, new Size(0, 0), BinlogRows::size);
+    }
+
+    /** The size of the whole journal in bytes. In a database that nodes share, it is the size of all their journals. */
+    public CompletionStage<Long> databaseBytes() {
+        return journal.engines()
+                .map(engine -> engine.readers().databaseBytes())
+                .reduce(CompletableFuture.completedFuture(0L), (one, other) -> one.thenCombine(other, Long::sum));
+    }
+
+    /** All persistence ids in the journal; in a shared PostgreSQL database, those of all nodes. Does not block. */
+    public Set<String> persistenceIds() {
+        return journal.engines()
+                .flatMap(engine -> engine.numbers().persistenceIds().stream())
+                .collect(Collectors.toSet());
+    }
+
+    // ---- removing -----------------------------------------------------------------------------------------------
+
+    /**
+     * Removes the rows up to a sequence number, included, but never the newest row, and all snapshots but the newest.
+     *
+     * @return how many rows were removed
+     */
+    public CompletionStage<Long> purge(String persistenceId, long toSequence) {
+        return submit(persistenceId, (rows, replica) -> {
+                    var newest = rows.checkpoint(replica, Long.MAX_VALUE, Long.MAX_VALUE);
+                    if (newest.isPresent()) {
+                        rows.removeCheckpoints(replica, 0, newest.get().sequenceNumber() - 1, Long.MAX_VALUE);
+                    }
+                    return Math.min(toSequence, rows.highest(replica) - 1);
+                })
+                .thenCompose(to -> removePieces(persistenceId, to, 0));
+    }
+
+    /** Removes the rows up to a sequence number, included, and remembers the highest number. Implements the plugin's delete. */
+    CompletionStage<Long> delete(String persistenceId, long toSequence) {
+        return submit(persistenceId, (rows, replica) -> {
+                    long to = Math.min(toSequence, rows.highest(replica));
+                    rows.markDeleted(replica, to);
+                    return to;
+                })
+                .thenCompose(to -> removePieces(persistenceId, to, 0));
+    }
+
+    /**
+     * Removes all events and snapshots of a replica; afterwards the persistence id is as if it had never been used. Its
+     * actor must have stopped.
+     *
+     * @return how many rows were removed
+     */
+    public CompletionStage<Long> drop(String persistenceId) {
+        return removePieces(persistenceId, Long.MAX_VALUE, 0)
+                .thenCompose(removed -> submit(persistenceId, (rows, replica) -> {
+                            rows.removeReplica(persistenceId, replica);
+                            return removed;
+                        })
+                        .thenApply(done -> {
+                            // Still on the writer's thread, so nothing can have been written under the number since.
+                            journal.of(persistenceId).numbers().forget(persistenceId);
+                            return removed;
+                        }));
+    }
+
+    private CompletionStage<Long> removePieces(String persistenceId, long toSequence, long removedBefore) {
+        if (toSequence <= 0) {
+            return CompletableFuture.completedFuture(removedBefore);
+        }
+        return inTurn(() -> submit(persistenceId, (rows, replica) -> rows.removeOldest(replica, toSequence)))
+                .thenCompose(removed -> removed == 0
+                        ? CompletableFuture.completedFuture(removedBefore)
+                        : removePieces(persistenceId, toSequence, removedBefore + removed));
+    }
+
+    /** Does work with the rows of a persistence id. If the journal has none, the result is 0. */
+    private CompletableFuture<Long> submit(String persistenceId, BinlogWork<Long> work) {
+        BinlogWork<Long> known = (rows, replica) -> replica == ReplicaNumbers.NONE ? 0L : work.on(rows, replica);
+        return journal.of(persistenceId).writer().submit(persistenceId, false, 0, known);
+    }
+
+    /**
+     * Runs one piece of work at a time, for all replicas together. All replicas purge at the same time, after a checkpoint. In a
+     * single commit, H2 would need many times the commit's size in memory, in one array.
+     */
+    private synchronized <T> CompletionStage<T> inTurn(Supplier<CompletionStage<T>> piece) {
+        CompletionStage<T> turn = lastPiece.handle((done, failure) -> null).thenCompose(ignored -> piece.get());
+        lastPiece = turn;
+        return turn;
+    }
+}

@@ -1,0 +1,92 @@
+package io.aitta.partition.peer;
+
+import io.aitta.core.NodeId;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorRefResolver;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.javadsl.AskPattern;
+
+/**
+ * Sends requests to actors that every node runs under the same name, and waits for the answers. Every request ends: with the
+ * answer, or with an empty result. This node's own actors are asked without the network. Thread-safe.
+ */
+public final class NodeCalls {
+    /** @param lose ends the call without an answer */
+    private record Call(NodeId node, Runnable lose) {}
+
+    private final NodeId self;
+    private final NodeDirectory directory;
+    private final ActorSystem<?> system;
+    private final Set<Call> underWay = ConcurrentHashMap.newKeySet();
+
+    /** The caller must pass all lost nodes to {@link #lost}. */
+    public NodeCalls(NodeId self, NodeDirectory directory, ActorSystem<?> system) {
+        this.self = self;
+        this.directory = directory;
+        this.system = system;
+    }
+
+    /**
+     * Sends a request. Answers that arrive after the limit are dropped.
+     *
+     * @param actor the name of the actor, which is directly under the user guardian
+     * @param limit above 0
+     * @param request creates the request. The actor must send one answer to the given reference
+     * @return never fails. Empty if the node cannot be reached, is lost while it has the request, or does not answer within the
+     *     limit. Completes on a thread of Pekko's default dispatcher
+     */
+    public <A> CompletionStage<Optional<A>> ask(
+            NodeId node, String actor, Duration limit, Function<ActorRef<A>, ?> request) {
+        var result = new CompletableFuture<Optional<A>>();
+        var threads = system.executionContext();
+        var call = new Call(node, () -> result.completeAsync(Optional::empty, threads));
+        var to = isReachable(node) ? find(node, actor) : Optional.<ActorRef<Object>>empty();
+        if (to.isPresent()) {
+            underWay.add(call);
+            AskPattern.<Object, A>ask(to.get(), request::apply, limit, system.scheduler())
+                    .whenCompleteAsync(
+                            (answer, failure) -> {
+                                underWay.remove(call);
+                                result.complete(Optional.ofNullable(answer));
+                            },
+                            threads);
+        }
+        if (to.isEmpty() || !isReachable(node)) {
+            // The node may have been lost before lost() could find this call.
+            call.lose().run();
+        }
+        return result;
+    }
+
+    /** Sends a message that has no answer. It may be lost, but is also sent to nodes that cannot be reached at the moment. */
+    public void tell(NodeId node, String actor, Object message) {
+        find(node, actor).ifPresent(there -> there.tell(message));
+    }
+
+    /** Whether the node can be reached. This node always can. */
+    public boolean isReachable(NodeId node) {
+        return node.equals(self) || directory.isReachable(node);
+    }
+
+    /** Ends all calls to a node that can no longer be reached. */
+    public void lost(NodeId node) {
+        for (var call : underWay) {
+            if (call.node().equals(node)) {
+                call.lose().run();
+            }
+        }
+    }
+
+    private Optional<ActorRef<Object>> find(NodeId node, String actor) {
+        return node.equals(self)
+                ? Optional.of(ActorRefResolver.get(system).resolveActorRef(system.address() + "/user/" + actor))
+                : directory.residentOn(node, actor, system);
+    }
+}

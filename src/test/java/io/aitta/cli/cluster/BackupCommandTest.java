@@ -1,0 +1,102 @@
+package io.aitta.cli.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.backup.BackupCreate;
+import io.aitta.backup.BackupDirectory;
+import io.aitta.backup.BackupSource;
+import io.aitta.cli.Shell;
+import io.aitta.client.FakeCluster;
+import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
+import io.grpc.Context;
+import io.grpc.Metadata;
+import io.grpc.ServerCall;
+import io.grpc.ServerCallHandler;
+import io.grpc.ServerInterceptor;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A directory with a backup of one table, which has no partitions. */
+@Timeout(60)
+class BackupCommandTest {
+    /** The time that the last call of each method had, in minutes. */
+    private final Map<String, Long> minutes = new ConcurrentHashMap<>();
+
+    private final FakeCluster cluster = new FakeCluster(
+            1, node -> NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                    .intercept(new DeadlineNote()));
+    private final Shell shell = new Shell(cluster.endpoints());
+
+    @TempDir
+    private Path dir;
+
+    @BeforeEach
+    void backUp() throws Exception {
+        var source = new BackupSource() {
+            @Override
+            public Topology topology() {
+                return Topology.newBuilder()
+                        .addTables(Table.newBuilder().setName("users").setReplicas(3))
+                        .build();
+            }
+
+            @Override
+            public Reading read(Table table, int partition, Optional<BackupPosition> after) {
+                throw new IllegalStateException("there are no partitions");
+            }
+        };
+        var options = new BackupCreate.Options(Optional.empty(), false, false);
+        new BackupCreate(new BackupDirectory(dir), source, options, now -> {}, trouble -> {}).run();
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    @Test
+    void verifyEndsItsProgressWithTheTotal() {
+        var result = shell.run("backup", "verify", dir.toString(), "--progress");
+        result.prints("1 backup, 0 files, 0 B: no damage found\n");
+        assertThat(result.err()).startsWith("0 rows  0.0 MiB").hasLineCount(1);
+    }
+
+    /** The first call to a node gets a short time in any case, so the node is asked for something else before. */
+    @Test
+    void theTimeoutHoldsForAllQuestionsToTheCluster() {
+        var result = shell.withInput("table list\nbackup create " + dir + " -t nosuch\nrestore " + dir + "\n")
+                .run("--timeout", "10m", "repl");
+        assertThat(result.err())
+                .contains("there is no table 'nosuch' in this cluster")
+                .hasLineCount(2);
+        assertThat(result.out()).contains("restored 0 keys");
+        for (String question : new String[] {"GetTopology", "ListTables", "ListNodes"}) {
+            assertThat(minutes.get("aitta.v1.Admin/" + question)).as(question).isPositive();
+        }
+    }
+
+    private final class DeadlineNote implements ServerInterceptor {
+        @Override
+        public <Q, R> ServerCall.Listener<Q> interceptCall(
+                ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+            var deadline = Context.current().getDeadline();
+            if (deadline != null) {
+                minutes.put(call.getMethodDescriptor().getFullMethodName(), deadline.timeRemaining(TimeUnit.MINUTES));
+            }
+            return next.startCall(call, headers);
+        }
+    }
+}

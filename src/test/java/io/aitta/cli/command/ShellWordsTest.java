@@ -1,0 +1,46 @@
+package io.aitta.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class ShellWordsTest {
+    @Test
+    void blanksSeparateAndQuotesKeepTogether() {
+        assertThat(ShellWords.of("  set   a\tb ")).containsExactly("set", "a", "b");
+        assertThat(ShellWords.of("a 'b c' \"d e\" f\\ g")).containsExactly("a", "b c", "d e", "f g");
+        assertThat(ShellWords.of("a'b'\"c\"d")).containsExactly("abcd");
+        assertThat(ShellWords.of("'' \"\"")).containsExactly("", "");
+    }
+
+    @Test
+    void aBackslashMeansItselfInSingleQuotesAndInDoubleOnesBeforeMostCharacters() {
+        assertThat(ShellWords.of("'a\\b' \"a\\b\" \"q\\\"q\" \"b\\\\b\" \\'x"))
+                .containsExactly("a\\b", "a\\b", "q\"q", "b\\b", "'x");
+    }
+
+    @Test
+    void aCommentIsNoWordsButAHashWithinALineIsOne() {
+        assertThat(ShellWords.of("  # set a b")).isEmpty();
+        assertThat(ShellWords.of("")).isEmpty();
+        assertThat(ShellWords.of("get #1")).containsExactly("get", "#1");
+    }
+
+    @Test
+    void aWordIsWrittenSoThatItIsReadAsItself() {
+        assertThat(ShellWords.quoted("10.0.0.1:7401,a:1")).isEqualTo("10.0.0.1:7401,a:1");
+        for (String word : List.of("", "a b", "[::1]:7401", "it's", "a\\b", "\"q\"", "$HOME")) {
+            assertThat(ShellWords.of("x " + ShellWords.quoted(word))).containsExactly("x", word);
+        }
+    }
+
+    @Test
+    void whatIsNotClosedIsSaidToBeSo() {
+        for (String line : List.of("'a", "a \"b", "\"\\\"")) {
+            assertThatThrownBy(() -> ShellWords.of(line)).as(line).hasMessageContaining("is not closed");
+        }
+        assertThatThrownBy(() -> ShellWords.of("a\\")).hasMessageContaining("ends with a backslash");
+    }
+}

@@ -1,0 +1,27 @@
+package io.aitta.cli.text;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+class ByteSizesTest {
+    @Test
+    void unitsAreOfTwoAndWithoutOneItIsBytes() {
+        assertThat(ByteSizes.parse("4096")).hasValue(4096);
+        assertThat(ByteSizes.parse("7B")).hasValue(7);
+        assertThat(ByteSizes.parse("64KiB")).hasValue(65_536);
+        assertThat(ByteSizes.parse("1MiB")).hasValue(1 << 20);
+        assertThat(ByteSizes.parse("2GiB")).hasValue(2L << 30);
+        for (String text : new String[] {"", "x", "-1", "1.5KiB", "1TiB", "1 KiB", "KiB"}) {
+            assertThat(ByteSizes.parse(text)).as(text).isEmpty();
+        }
+    }
+
+    @Test
+    void theGreatestUnitThatDividesItIsShown() {
+        assertThat(ByteSizes.shown(65_536)).isEqualTo("64KiB");
+        assertThat(ByteSizes.shown(1_000)).isEqualTo("1000B");
+        assertThat(ByteSizes.shown(1 << 20)).isEqualTo("1MiB");
+        assertThat(ByteSizes.shown(0)).isEqualTo("0B");
+    }
+}

@@ -1,0 +1,56 @@
+package io.aitta.gateway.grpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import io.aitta.gateway.Eventually;
+import io.aitta.gateway.OpenServer;
+import io.grpc.ManagedChannel;
+import io.grpc.Status.Code;
+import io.grpc.StatusRuntimeException;
+import io.grpc.health.v1.HealthCheckRequest;
+import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
+import io.grpc.health.v1.HealthGrpc;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class ConnectionLimitTest {
+    @Test
+    void oneClientTooManyIsToldSoAndGetsInWhenAnotherHasLeft() throws Exception {
+        // On a node, the second setting comes from application.conf, which this test does not load.
+        try (var open = new OpenServer(
+                """
+                aitta.grpc.connections = 2
+                pekko.http.http2-telemetry-class = "io.aitta.gateway.grpc.ConnectionLimit"
+                """)) {
+            var second = open.newChannel();
+            var third = open.newChannel();
+            try {
+                assertThat(ask(open.channel)).isEqualTo(ServingStatus.SERVING);
+                assertThat(ask(second)).isEqualTo(ServingStatus.SERVING);
+                var refused = catchThrowableOfType(StatusRuntimeException.class, () -> ask(third));
+                assertThat(refused.getStatus().getCode()).isEqualTo(Code.UNAVAILABLE);
+                assertThat(refused).hasMessageContaining("this node has reached its limit of 2 connections");
+                assertThat(ask(second)).isEqualTo(ServingStatus.SERVING);
+                second.shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
+                Eventually.holds(() -> {
+                    third.resetConnectBackoff();
+                    assertThatCode(() -> ask(third)).doesNotThrowAnyException();
+                });
+            } finally {
+                second.shutdownNow();
+                third.shutdownNow();
+            }
+        }
+    }
+
+    private static ServingStatus ask(ManagedChannel channel) {
+        return HealthGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(10, TimeUnit.SECONDS)
+                .check(HealthCheckRequest.getDefaultInstance())
+                .getStatus();
+    }
+}

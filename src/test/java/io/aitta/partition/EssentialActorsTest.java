@@ -1,0 +1,42 @@
+package io.aitta.partition;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.concurrent.TimeUnit;
+import org.apache.pekko.actor.CoordinatedShutdown;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.Props;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.junit.jupiter.api.Test;
+
+class EssentialActorsTest {
+    private static final Behavior<String> FAILS = Behaviors.receiveMessage(message -> {
+        throw new IllegalStateException("a bug, made for this test: " + message);
+    });
+
+    private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "essential");
+
+    @Test
+    void theNodeStopsWithAnActorThatItNeeds() throws Exception {
+        EssentialActors.start(system, FAILS, "needed", Props.empty()).tell("hello");
+        awaitEnd();
+        assertThat(reason()).isEqualTo(new EssentialActors.Failed("needed"));
+    }
+
+    @Test
+    void theFirstReasonToStopStays() throws Exception {
+        EssentialActors.start(system, FAILS, "needed", Props.empty());
+        system.terminate();
+        awaitEnd();
+        assertThat(reason()).isNotInstanceOf(EssentialActors.Failed.class);
+    }
+
+    private void awaitEnd() throws Exception {
+        system.getWhenTerminated().toCompletableFuture().get(20, TimeUnit.SECONDS);
+    }
+
+    private CoordinatedShutdown.Reason reason() {
+        return CoordinatedShutdown.get(system).getShutdownReason().orElseThrow();
+    }
+}

@@ -171,9 +171,13 @@ public final class LiveNode implements AutoCloseable {
                 .toCompletableFuture()
                 .orTimeout(30, TimeUnit.SECONDS)
                 .join();
-        if (!(answer instanceof PartitionAccess.WriteAnswer.Done)) {
+        if (!(answer instanceof PartitionAccess.WriteAnswer.Done done)) {
             throw new AssertionError(answer);
         }
+        // A primary answers a write a moment before it publishes its new status.
+        await("the status has the write", () -> status(partition)
+                .filter(status -> status.serving() && status.lastIndex().value() < done.index())
+                .isEmpty());
     }
 
     public byte[] read(PartitionId partition, String key, ReadLevel level) {
@@ -193,6 +197,9 @@ public final class LiveNode implements AutoCloseable {
     }
 
     public void await(String what, BooleanSupplier condition) {
+        if (condition.getAsBoolean()) {
+            return;
+        }
         kit.createTestProbe().awaitAssert(PATIENCE, Duration.ofMillis(10), () -> {
             if (!condition.getAsBoolean()) {
                 throw new AssertionError(id + ": not in time: " + what);

@@ -223,7 +223,7 @@ final class Node implements AutoCloseable {
                 calls,
                 placements,
                 entities,
-                spawn(PeerMail.create(self, replicas, nodes, peers), PeerMail.NAME),
+                PeerMail.start(self, replicas, nodes, peers),
                 (partition, term) -> orchestrator.thenAccept(client -> client.reportPrimary(partition, term, self)),
                 bound -> ThreadLocalRandom.current().nextLong(bound),
                 metrics.replicas());
@@ -236,7 +236,7 @@ final class Node implements AutoCloseable {
                 healthSettings.leastSpaceBytes(),
                 healthSettings.reserveBytes(),
                 room -> {
-                    wiring.mail().tell(new PeerMail.OwnDisks(room));
+                    wiring.mail().reportDisks(room);
                     recovery.onRoomChecked(room);
                 }));
         spawn(SnapshotServer.create(replicas, copies), SnapshotServer.NAME);
@@ -272,8 +272,11 @@ final class Node implements AutoCloseable {
                 new KeyBrowser(router, routing, settings.limits()),
                 new SettingsReport(settings.config()),
                 new LogLevels()));
+        var clients = NodeSystem.startForClients(config);
+        opened(() -> NodeSystem.stop(clients));
+        EssentialActors.watchSystem(system, clients);
         var grpc = await(GrpcServer.open(
-                system,
+                clients,
                 settings.node().host(),
                 settings.grpc(),
                 admission,
@@ -282,7 +285,7 @@ final class Node implements AutoCloseable {
                         router, new ChangeRouter(changes), routing, answerers, health::isReady, metrics)));
         Optional<RedisServer> redis = settings.redis().enabled()
                 ? Optional.of(await(RedisServer.open(
-                        system,
+                        clients,
                         settings.node().host(),
                         settings.redis(),
                         security.protection(),
@@ -401,7 +404,7 @@ final class Node implements AutoCloseable {
     private <T> ActorRef<T> spawn(Behavior<T> behavior, String name) {
         String dispatcher =
                 switch (name) {
-                    case PeerMail.NAME, NodeWatch.NAME -> ReplicaWiring.DISPATCHER;
+                    case NodeWatch.NAME -> ReplicaWiring.DISPATCHER;
                     case Joiner.NAME -> "pekko.actor.default-dispatcher";
                     default -> ReplicaWiring.BULK_DISPATCHER;
                 };
@@ -531,8 +534,7 @@ final class Node implements AutoCloseable {
     @Override
     public void close() {
         if (system != null) {
-            system.terminate();
-            system.getWhenTerminated().toCompletableFuture().join();
+            NodeSystem.stop(system);
         }
         for (int i = opened.size() - 1; i >= 0; i--) {
             try {

@@ -85,4 +85,19 @@ final class NodeSystem {
             throw failure;
         }
     }
+
+    /**
+     * Starts the actor system for the gRPC and Redis ports. It is not part of the cluster, and has its own threads for TCP. So
+     * reads that wait for the disk delay neither the heartbeats between nodes nor the HTTP port.
+     */
+    static ActorSystem<Void> startForClients(Config config) {
+        var own = config.getConfig("aitta.client-system").withFallback(config);
+        return Adapter.toTyped(org.apache.pekko.actor.ActorSystem.create(NAME + "-clients", own));
+    }
+
+    /** Stops an actor system, and waits until it has ended. */
+    static void stop(ActorSystem<?> system) {
+        system.terminate();
+        system.getWhenTerminated().toCompletableFuture().join();
+    }
 }

@@ -1,14 +1,17 @@
 package io.aitta.journal;
 
 import io.aitta.metrics.JournalMetrics;
+import io.aitta.round.Round;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,14 +30,17 @@ final class JournalWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JournalWriter.class);
     private static final int MAX_GROUP = 2_000;
     private static final long TIDY_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** The longest sleep. It limits the delay of a write if the round that has queued it hangs. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final JournalDatabase database;
     private final JournalSettings settings;
     private final ReplicaNumbers numbers;
     private final JournalMetrics metrics;
-    private final LinkedBlockingQueue<Task<?>> queue = new LinkedBlockingQueue<>();
+    private final Queue<Task<?>> queue = new ConcurrentLinkedQueue<>();
     private final AtomicLong queuedBytes = new AtomicLong();
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
+    private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
     /** The time when the oldest work in progress arrived; null if the writer is idle. */
     private volatile Long busySinceNanos;
@@ -112,6 +118,7 @@ final class JournalWriter implements AutoCloseable {
         } else {
             queuedBytes.addAndGet(task.bytes);
             queue.add(task);
+            Round.atEnd(wake);
         }
         return task.future;
     }
@@ -151,9 +158,9 @@ final class JournalWriter implements AutoCloseable {
                 } else {
                     reopenIfNeeded();
                 }
-                tidy();
-            } catch (InterruptedException e) {
-                LOG.error("the journal's writer was interrupted, which should never happen; it continues");
+                if (first != null || untidy) {
+                    tidy();
+                }
             } catch (Error e) {
                 // This may be a failed assertion in the driver, or worse. The callers must be told, and the writer must
                 // continue, because nobody would start it again.
@@ -166,14 +173,17 @@ final class JournalWriter implements AutoCloseable {
     }
 
     /**
-     * The next write; null if the writer has to tidy up or to reopen the journal first. Reopening cannot wait for a write,
+     * The next write; null if none came before it was time to tidy up or to reopen the journal. Reopening cannot wait for a write,
      * because after a failure the replicas begin by reading.
      */
-    private Task<?> next() throws InterruptedException {
-        if (rows == null) {
-            return queue.poll(Math.max(0, reopenAt - System.nanoTime()), TimeUnit.NANOSECONDS);
+    private Task<?> next() {
+        if (queue.isEmpty() && !closing) {
+            LockSupport.parkNanos(rows == null ? reopenAt - System.nanoTime() : untidy ? TIDY_PAUSE_NANOS : IDLE_NANOS);
         }
-        return untidy ? queue.poll(TIDY_PAUSE_NANOS, TimeUnit.NANOSECONDS) : queue.take();
+        if (Thread.interrupted()) {
+            LOG.error("the journal's writer was interrupted, which should never happen; it continues");
+        }
+        return queue.poll();
     }
 
     private void gather(Task<?> first, List<Task<?>> group) {
@@ -203,13 +213,13 @@ final class JournalWriter implements AutoCloseable {
             }
             return;
         }
-        group.forEach(Task::succeed);
+        Round.run(() -> group.forEach(Task::succeed));
     }
 
     private void giveUp(List<Task<?>> group, Exception cause) {
         abandon(cause);
         failAll(group, cause);
-        failQueued();
+        failQueued(cause);
     }
 
     /** Undoes a transaction of which one row cannot be written, and repeats its tasks one by one. */
@@ -307,11 +317,11 @@ final class JournalWriter implements AutoCloseable {
         return root.getMessage() == null ? root.toString() : root.getMessage();
     }
 
-    private void failQueued() {
-        List<Task<?>> queued = new ArrayList<>();
-        queue.drainTo(queued);
-        queued.forEach(task -> queuedBytes.addAndGet(-task.bytes));
-        failAll(queued, whyClosed);
+    private void failQueued(Exception cause) {
+        for (var task = queue.poll(); task != null; task = queue.poll()) {
+            queuedBytes.addAndGet(-task.bytes);
+            failAll(List.of(task), cause);
+        }
     }
 
     private static void failAll(List<Task<?>> tasks, Exception cause) {
@@ -332,7 +342,7 @@ final class JournalWriter implements AutoCloseable {
             untidy = database.tidy();
         } catch (SQLException | RuntimeException e) {
             abandon(e);
-            failQueued();
+            failQueued(e);
         }
     }
 
@@ -343,14 +353,11 @@ final class JournalWriter implements AutoCloseable {
             return;
         }
         closing = true;
-        // Wakes the thread if it waits for work.
-        queue.add(new Task<>("", false, 0, (binlog, replica) -> null));
+        wake.run();
         try {
             thread.join();
             // Tasks that were queued when the thread had ended.
-            List<Task<?>> late = new ArrayList<>();
-            queue.drainTo(late);
-            failAll(late, new JournalException("the journal is closed"));
+            failQueued(new JournalException("the journal is closed"));
             database.close();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

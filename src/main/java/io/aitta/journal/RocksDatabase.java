@@ -3,6 +3,7 @@ package io.aitta.journal;
 import io.aitta.config.DataDirectory;
 import io.aitta.store.NativeLibrary;
 import io.aitta.store.Reclaimer;
+import io.aitta.store.RocksOptions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,9 +13,7 @@ import java.util.Deque;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.rocksdb.BlockBasedTableConfig;
-import org.rocksdb.CompressionType;
 import org.rocksdb.FlushOptions;
-import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
@@ -150,18 +149,13 @@ final class RocksDatabase implements JournalDatabase {
     }
 
     private static Options options(boolean isNew, LRUCache cache) {
-        return new Options()
+        return RocksOptions.create(RocksRows.PREFIX_BYTES)
                 .setCreateIfMissing(isNew)
                 // A record that a crash cut off at the end was never acknowledged. Any other error is damage.
                 .setWalRecoveryMode(WALRecoveryMode.TolerateCorruptedTailRecords)
                 .setWriteBufferSize(WRITE_BUFFER_BYTES)
                 .setMaxOpenFiles(OPEN_FILES)
-                .setCompressionType(CompressionType.LZ4_COMPRESSION)
-                .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache))
-                .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
-                .setKeepLogFileNum(2)
-                .setStatsDumpPeriodSec(0)
-                .setStatsPersistPeriodSec(0);
+                .setTableFormatConfig(new BlockBasedTableConfig().setBlockCache(cache));
     }
 
     private static JournalException explain(Path directory, RocksDBException e) {

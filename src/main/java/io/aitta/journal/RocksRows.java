@@ -28,6 +28,9 @@ import org.rocksdb.WriteBatch;
  * Row keys are those of {@link RowKey}, 8 bytes, big-endian.
  */
 final class RocksRows implements BinlogRows {
+    /** The bytes of a key before the sequence number. */
+    static final int PREFIX_BYTES = 1 + RowKey.REPLICA_BYTES;
+
     private static final byte[] VERSION = {'v'};
     private static final byte[] NEXT_REPLICA = {'n'};
     private static final byte REPLICA = 'r';

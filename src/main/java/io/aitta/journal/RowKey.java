@@ -7,6 +7,7 @@ package io.aitta.journal;
  */
 final class RowKey {
     private static final int SEQUENCE_BITS = 40;
+    static final int REPLICA_BYTES = (Long.SIZE - SEQUENCE_BITS) / Byte.SIZE;
     static final long MAX_SEQUENCE = (1L << SEQUENCE_BITS) - 1;
     /** The maximum number of binlogs that a database can have during its life, because numbers are not reused. */
     static final int MAX_REPLICA = (1 << (63 - SEQUENCE_BITS)) - 1;

@@ -43,4 +43,10 @@ public final class EssentialActors {
         system.systemActorOf(watcher, "watcher-of-" + name, Props.empty());
         return actor;
     }
+
+    /** Shuts the system down when another actor system of the node ends. */
+    public static void watchSystem(ActorSystem<?> system, ActorSystem<?> other) {
+        var shutdown = CoordinatedShutdown.get(system);
+        other.getWhenTerminated().thenRun(() -> shutdown.runAll(new Failed(other.name())));
+    }
 }

@@ -644,7 +644,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (resigned != null) {
             for (var peer : resigned.membership().all()) {
                 if (!peer.equals(wiring.self())) {
-                    wiring.mail().tell(new PeerMail.Post(id, peer, new PeerMessage.Resigned(resigned.term())));
+                    wiring.mail().post(id, peer, new PeerMessage.Resigned(resigned.term()));
                 }
             }
         }

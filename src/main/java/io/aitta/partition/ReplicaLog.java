@@ -317,7 +317,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private void send(List<Step.Outgoing> messages) {
         revokeLease();
         for (var outgoing : messages) {
-            wiring.mail().tell(new PeerMail.Post(id, outgoing.to(), outgoing.message()));
+            wiring.mail().post(id, outgoing.to(), outgoing.message());
         }
     }
 

@@ -11,7 +11,6 @@ import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.Store;
 import java.util.function.BiConsumer;
-import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * The node's services that its replicas use.
@@ -31,7 +30,7 @@ public record ReplicaWiring(
         NodeCalls calls,
         Placements placements,
         ReplicaRefs refs,
-        ActorRef<PeerMail.Command> mail,
+        PeerMail mail,
         BiConsumer<PartitionId, Term> onPrimary,
         Jitter jitter,
         ReplicaMetrics metrics) {

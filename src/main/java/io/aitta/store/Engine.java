@@ -15,10 +15,8 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
-import org.rocksdb.CompressionType;
 import org.rocksdb.FlushOptions;
 import org.rocksdb.HistogramType;
-import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
 import org.rocksdb.Options;
 import org.rocksdb.Range;
@@ -153,7 +151,7 @@ final class Engine {
         var removed = TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(
                 DELETION_WINDOW, DELETIONS_TO_COMPACT, 0);
         natives.push(removed);
-        var options = new Options()
+        var options = RocksOptions.create(RowKeys.GENERATION_PREFIX_BYTES + 1)
                 .setTableFormatConfig(table)
                 .setWriteBufferManager(writeBuffers)
                 .setWriteBufferSize(writeBufferBytes / 2)
@@ -164,14 +162,9 @@ final class Engine {
                 .setMaxCompactionBytes(COMPACTION_BYTES)
                 .setMaxOpenFiles(OpenFiles.forStore(OPEN_FILES))
                 .setMaxFileOpeningThreads(1)
-                .setCompressionType(CompressionType.LZ4_COMPRESSION)
                 .setBytesPerSync(1 << 20)
                 .setMaxManifestFileSize(MANIFEST_BYTES)
-                .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
-                .setMaxLogFileSize(INFO_LOG_BYTES)
-                .setKeepLogFileNum(2)
-                .setStatsDumpPeriodSec(0)
-                .setStatsPersistPeriodSec(0);
+                .setMaxLogFileSize(INFO_LOG_BYTES);
         options.setTablePropertiesCollectorFactory(List.of(removed));
         natives.push(options);
         return options;

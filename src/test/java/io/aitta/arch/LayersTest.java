@@ -270,6 +270,8 @@ class LayersTest {
                 .definedBy("io.aitta.security..")
                 .layer("metrics")
                 .definedBy("io.aitta.metrics..")
+                .layer("round")
+                .definedBy("io.aitta.round..")
                 .layer("config")
                 .definedBy("io.aitta.config..")
                 .layer("core")
@@ -302,6 +304,8 @@ class LayersTest {
                 .mayOnlyBeAccessedByLayers("root", "partition", "inspect")
                 .whereLayer("metrics")
                 .mayOnlyBeAccessedByLayers("root", "admin", "gateway", "partition", "journal")
+                .whereLayer("round")
+                .mayNotAccessAnyLayer()
                 .check(AITTA);
     }
 }

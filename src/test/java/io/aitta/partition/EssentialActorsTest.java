@@ -25,6 +25,15 @@ class EssentialActorsTest {
     }
 
     @Test
+    void theNodeStopsWithAnotherSystemThatItNeeds() throws Exception {
+        var other = ActorSystem.create(FAILS, "other");
+        EssentialActors.watchSystem(system, other);
+        other.tell("hello");
+        awaitEnd();
+        assertThat(reason()).isEqualTo(new EssentialActors.Failed("other"));
+    }
+
+    @Test
     void theFirstReasonToStopStays() throws Exception {
         EssentialActors.start(system, FAILS, "needed", Props.empty());
         system.terminate();

@@ -113,7 +113,7 @@ public final class LiveNode implements AutoCloseable {
                 calls,
                 placements,
                 entities,
-                kit.spawn(PeerMail.create(id, replicas, directory, peers), PeerMail.NAME),
+                PeerMail.start(id, replicas, directory, peers),
                 (partition, term) -> {},
                 bound -> ThreadLocalRandom.current().nextLong(bound),
                 ReplicaMetrics.none());

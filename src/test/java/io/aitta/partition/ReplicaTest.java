@@ -23,6 +23,7 @@ import io.aitta.core.replication.Term;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.peer.Bundle.Letter;
 import io.aitta.partition.peer.NodeClock;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.DiskRoom;
@@ -63,7 +64,7 @@ class ReplicaTest {
     private static final ReplicaLog.Command MARK = new ReplicaLog.Reachability(N3);
     private final CountDownLatch hanging = new CountDownLatch(1);
 
-    private final TestProbe<PeerMail.Command> mail = KIT.createTestProbe();
+    private final TestProbe<Sent> mail = KIT.createTestProbe();
     private final TestProbe<Replica.Command> passedOn = KIT.createTestProbe();
     private final TestProbe<ActorRef<Replica.Command>> passivated = KIT.createTestProbe();
     private final TestProbe<Replica.Answer> asker = KIT.createTestProbe();
@@ -71,6 +72,8 @@ class ReplicaTest {
     private LocalReplica local;
     private InFlight inFlight;
     private long lastGroup;
+
+    private record Sent(NodeId to, List<Letter> letters) {}
 
     @AfterAll
     static void stop() {
@@ -99,7 +102,8 @@ class ReplicaTest {
                 null,
                 new FakePlacements(),
                 (partition, node) -> passedOn.getRef()::tell,
-                mail.getRef(),
+                new PeerMail(N1, replicas, new NodeDirectory(), (to, bundle) -> mail.getRef()
+                        .tell(new Sent(to, bundle.letters()))),
                 (partition, term) -> {},
                 bound -> 0,
                 ReplicaMetrics.none());
@@ -363,7 +367,8 @@ class ReplicaTest {
         for (int i = 0; i < 2; i++) {
             for (var peer : List.of(N2, N3)) {
                 assertThat(mail.receiveMessage())
-                        .isEqualTo(new PeerMail.Post(PARTITION, peer, new PeerMessage.Resigned(new Term(1))));
+                        .isEqualTo(
+                                new Sent(peer, List.of(new Letter(PARTITION, new PeerMessage.Resigned(new Term(1))))));
             }
         }
         becomes(Statuses.secondaryOf(N2, 1));
@@ -378,7 +383,7 @@ class ReplicaTest {
         front.tell(Replica.Signal.STOP);
         for (var peer : List.of(N2, N3)) {
             assertThat(mail.receiveMessage())
-                    .isEqualTo(new PeerMail.Post(PARTITION, peer, new PeerMessage.Resigned(new Term(1))));
+                    .isEqualTo(new Sent(peer, List.of(new Letter(PARTITION, new PeerMessage.Resigned(new Term(1))))));
         }
     }
 

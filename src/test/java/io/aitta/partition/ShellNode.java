@@ -144,11 +144,10 @@ final class ShellNode {
         private void begin() {
             router.answeredBy(spawn(router.behavior(), "router"));
             var copies = new CopyLimits(2, 0);
-            ActorRef<PeerMail.Command> mail =
-                    spawn(PeerMail.create(id, replicas, directory, this::mail), PeerMail.NAME);
+            var mail = new PeerMail(id, replicas, directory, this::mail);
             inbox = spawn(
                     Behaviors.receiveMessage(bundle -> {
-                        PeerMail.receive(bundle, id, replicas);
+                        mail.receive(bundle);
                         return Behaviors.same();
                     }),
                     "inbox");

@@ -2,6 +2,7 @@ package io.aitta.sim;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.aitta.round.Round;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -83,9 +84,9 @@ public final class VirtualProcess {
         return !isPaused && !isEnded && !work.isEmpty();
     }
 
-    /** Runs one task. */
+    /** Runs one task, as a round. */
     public void work() {
-        work.remove(random.nextInt(Math.min(CANDIDATES, work.size()))).run();
+        Round.run(work.remove(random.nextInt(Math.min(CANDIDATES, work.size()))));
     }
 
     public void pause() {

@@ -21,10 +21,13 @@ public record Bundle(NodeId from, NodeId to, long sentMillis, DiskRoom room, Lis
     public record Letter(PartitionId partition, PeerMessage message) {
         /** The approximate size in bytes. */
         public long size() {
-            return message instanceof PeerMessage.Append append
-                    ? LETTER_BYTES
-                            + append.entries().stream().mapToLong(Entry::size).sum()
-                    : LETTER_BYTES;
+            long bytes = LETTER_BYTES;
+            if (message instanceof PeerMessage.Append append) {
+                for (Entry entry : append.entries()) {
+                    bytes += entry.size();
+                }
+            }
+            return bytes;
         }
     }
 

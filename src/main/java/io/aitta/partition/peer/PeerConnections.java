@@ -131,6 +131,15 @@ public final class PeerConnections implements AutoCloseable {
         acceptor = start("aitta-peer-accept", () -> accept(receiver));
     }
 
+    /** Calls the listener. Its errors must not end the thread of a connection, because nobody would start it again. */
+    private void changed(NodeId node) {
+        try {
+            listener.accept(node);
+        } catch (RuntimeException | Error e) {
+            LOG.error("A change of the connection to node {} could not be handled", node, e);
+        }
+    }
+
     private boolean isConnected(NodeId node) {
         var connection = connections.get(node);
         return node.equals(self) || connection != null && connection.isAnswered && heard.containsKey(node);
@@ -319,7 +328,7 @@ public final class PeerConnections implements AutoCloseable {
                         why.getMessage() == null ? why : why.getMessage());
             } else if (isAnswered && now - failingSinceNanos >= RETURN_LIMIT_NANOS) {
                 isAnswered = false;
-                listener.accept(node);
+                changed(node);
             }
         }
 
@@ -330,7 +339,7 @@ public final class PeerConnections implements AutoCloseable {
             }
             if (!isAnswered) {
                 isAnswered = true;
-                listener.accept(node);
+                changed(node);
             }
         }
 
@@ -415,7 +424,7 @@ public final class PeerConnections implements AutoCloseable {
             strangers.remove(socket);
             from = node;
             heard.merge(from, 1, Integer::sum);
-            listener.accept(from);
+            changed(from);
             while (true) {
                 int length = in.readInt();
                 if (length == PING) {
@@ -433,7 +442,7 @@ public final class PeerConnections implements AutoCloseable {
             if (from != null) {
                 LockSupport.parkNanos(RETURN_LIMIT_NANOS);
                 heard.compute(from, (node, count) -> count == 1 ? null : count - 1);
-                listener.accept(from);
+                changed(from);
             }
         }
     }

@@ -92,7 +92,7 @@ export class Table {
     this.partitions = tables.find((table) => table.name === name).partitions;
     this.clients = nodes.map((node) => new aitta.Kv(node.grpc_endpoint, grpc.credentials.createInsecure()));
     this.primaries = new Map(partitions.filter(({ table }) => table === name).map(
-      ({ partition, replicas }) => [partition, replicas.find(({ role }) => role === 'PRIMARY')?.node]));
+      ({ partition, replicas }) => [partition, replicas.find(({ role }) => role === 'ROLE_PRIMARY')?.node]));
   }
 
   close() {

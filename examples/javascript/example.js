@@ -70,7 +70,7 @@ for await (const answer of table.watch({ key })) {
 await table.write(key, 'Delete', { key }); // Nobody watches now, and nothing is missed.
 for await (const answer of table.watch({ key }, token)) {
   for (const event of answer.events) console.log(`watch: ${event.kind} ${event.key}`);
-  if (answer.events.some(({ kind }) => kind === 'DELETE')) break;
+  if (answer.events.some(({ kind }) => kind === 'KIND_DELETE')) break;
 }
 
 // Many requests on one stream, answered as they finish. An error is that of one request.

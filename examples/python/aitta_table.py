@@ -66,7 +66,7 @@ class Table:
             partition.partition: replica.node
             for partition in topology.partitions
             for replica in partition.replicas
-            if partition.table == name and replica.role == admin_pb2.PRIMARY
+            if partition.table == name and replica.role == admin_pb2.ROLE_PRIMARY
         }
 
     def primary_of(self, key):

@@ -79,7 +79,7 @@ def tour(endpoint):
     for events, _ in table.watch(key, token):
         for event in events:
             print(f"watch: {kv_pb2.Event.Kind.Name(event.kind)} {event.key.decode()}")
-        if any(event.kind == kv_pb2.Event.DELETE for event in events):
+        if any(event.kind == kv_pb2.Event.KIND_DELETE for event in events):
             break
 
 

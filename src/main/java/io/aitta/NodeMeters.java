@@ -1,5 +1,6 @@
 package io.aitta;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.core.NodeId;
 import io.aitta.core.replication.Status;
 import io.aitta.core.topology.EndedMove;
@@ -32,11 +33,11 @@ import java.util.function.ToDoubleFunction;
  */
 final class NodeMeters {
     private static final List<NodeState> STATES = List.of(
-            NodeState.NODE_UP,
-            NodeState.NODE_UNREACHABLE,
-            NodeState.NODE_DOWN,
-            NodeState.NODE_JOINING,
-            NodeState.NODE_DRAINING);
+            NodeState.NODE_STATE_UP,
+            NodeState.NODE_STATE_UNREACHABLE,
+            NodeState.NODE_STATE_DOWN,
+            NodeState.NODE_STATE_JOINING,
+            NodeState.NODE_STATE_DRAINING);
 
     private final MeterRegistry registry;
     private final NodeId self;
@@ -157,7 +158,7 @@ final class NodeMeters {
                             .filter(node -> node.getState() == state)
                             .count(),
                     "state",
-                    state.name().substring("NODE_".length()).toLowerCase(Locale.ROOT));
+                    ApiEnums.shortName(state).toLowerCase(Locale.ROOT));
         }
         gauge(
                 "aitta.partitions.under.replicated",

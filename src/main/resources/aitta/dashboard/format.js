@@ -69,9 +69,9 @@ export function clock(value) {
   return new Date(number(value)).toLocaleTimeString('en-GB');
 }
 
-/** NODE_UNREACHABLE -> unreachable, SLOWING_DOWN -> slowing down. */
+/** NODE_STATE_UP -> up, MIGRATION_PHASE_SLOWING_DOWN -> slowing down. */
 export function words(name) {
-  return (name ?? '').replace(/^NODE_/, '').toLowerCase().replaceAll('_', ' ');
+  return (name ?? '').replace(/^(NODE_STATE|ROLE|PARTITION_STATE|MIGRATION_PHASE|MOVE_CAUSE)_/, '').toLowerCase().replaceAll('_', ' ');
 }
 
 // ---- keys and values ---------------------------------------------------------------------------------------------------

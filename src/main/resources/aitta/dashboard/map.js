@@ -43,7 +43,7 @@ export class ClusterMap {
       }
     }
     this.leftOut = Math.max(0, cells - MAX_CELLS);
-    const cards = [...onNode].map(([id, byTable]) => ({ node: this.view.byId.get(id) ?? { id, state: 'NODE_REMOVED' }, byTable }));
+    const cards = [...onNode].map(([id, byTable]) => ({ node: this.view.byId.get(id) ?? { id, state: 'NODE_STATE_REMOVED' }, byTable }));
     follow(this.place, cards, (card) => card.node.id, newCard, (element, card) => this.#updateCard(element, card));
     const first = this.place.querySelector('button');
     if (first && !this.place.querySelector('[tabindex="0"]')) {

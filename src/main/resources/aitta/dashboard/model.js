@@ -1,16 +1,16 @@
 // What the page shows, put together from what the API answered.
 
-import { number } from './format.js';
+import { number, words } from './format.js';
 
 /** Log entries by which a replica may be behind without being called a laggard: what is under way at any moment. */
 export const LAG_WORTH_TELLING = 1000;
 
-const LIVE = new Set(['NODE_UP', 'NODE_DRAINING', 'NODE_JOINING']);
+const LIVE = new Set(['NODE_STATE_UP', 'NODE_STATE_DRAINING', 'NODE_STATE_JOINING']);
 
 export const isLive = (node) => LIVE.has(node.state);
 
 /** Those that belong to the cluster: the API lists the last that were removed too, and that is no trouble. */
-export const membersOf = (nodes) => nodes.filter((node) => node.state !== 'NODE_REMOVED');
+export const membersOf = (nodes) => nodes.filter((node) => node.state !== 'NODE_STATE_REMOVED');
 
 export const nameOf = (partition) => `${partition.table}/${partition.partition}`;
 
@@ -19,7 +19,7 @@ export function flagOf(replica, partition, nodes) {
   const node = nodes.get(replica.node);
   const state = replica.state;
   if (node && !isLive(node)) {
-    return ['bad', `its node is ${node.state.replace('NODE_', '').toLowerCase()}`];
+    return ['bad', `its node is ${words(node.state)}`];
   }
   if (state?.failed) {
     return ['bad', 'not recovered, or its binlog has failed'];
@@ -27,7 +27,7 @@ export function flagOf(replica, partition, nodes) {
   if (state && !state.known) {
     return ['bad', 'its node does not report its state'];
   }
-  if (partition.state === 'NO_PRIMARY') {
+  if (partition.state === 'PARTITION_STATE_NO_PRIMARY') {
     return ['bad', 'its partition has no primary'];
   }
   if (state?.putBack) {
@@ -36,10 +36,10 @@ export function flagOf(replica, partition, nodes) {
   if (state?.copying) {
     return ['busy', 'is being given a full copy'];
   }
-  if (partition.state === 'STUCK') {
+  if (partition.state === 'PARTITION_STATE_STUCK') {
     return ['busy', "the primary's role is being handed over"];
   }
-  if (partition.state === 'SLOWDOWN') {
+  if (partition.state === 'PARTITION_STATE_SLOWDOWN') {
     return ['busy', 'writers are throttled while a replica catches up'];
   }
   if (number(state?.lag) > LAG_WORTH_TELLING) {
@@ -51,15 +51,15 @@ export function flagOf(replica, partition, nodes) {
 /** The partition without a primary that serves: nobody is told to be, or its node is gone. */
 export function lacksPrimary(partition, nodes) {
   if (partition.state && partition.state !== 'PARTITION_STATE_UNSPECIFIED') {
-    return partition.state === 'NO_PRIMARY';
+    return partition.state === 'PARTITION_STATE_NO_PRIMARY';
   }
-  const primary = partition.replicas.find((replica) => replica.role === 'PRIMARY');
+  const primary = partition.replicas.find((replica) => replica.role === 'ROLE_PRIMARY');
   return !primary || !isLive(nodes.get(primary.node) ?? {});
 }
 
 /** Voters on nodes that live. */
 export function liveVoters(partition, nodes) {
-  return partition.replicas.filter((replica) => replica.role !== 'LEARNER' && isLive(nodes.get(replica.node) ?? {})).length;
+  return partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isLive(nodes.get(replica.node) ?? {})).length;
 }
 
 /** What somebody should know before anything else: `[{kind: bad | warn, key, text}]`, the worst first. */
@@ -69,8 +69,8 @@ export function attention(nodes, partitions, topology, since) {
   const tell = (kind, key, text) => found.push({ kind, key, text });
   for (const node of nodes) {
     if (!isLive(node)) {
-      tell('bad', `node ${node.id}`, `${node.id} is ${node.state.replace('NODE_', '').toLowerCase()}${since(node.id)}`);
-    } else if (node.state === 'NODE_DRAINING' || node.draining) {
+      tell('bad', `node ${node.id}`, `${node.id} is ${words(node.state)}${since(node.id)}`);
+    } else if (node.state === 'NODE_STATE_DRAINING' || node.draining) {
       tell('warn', `node ${node.id}`, `${node.id} is being drained`);
     }
   }

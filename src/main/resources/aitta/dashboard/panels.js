@@ -90,7 +90,7 @@ export function showTables(list, tables, info, lags) {
 
 // ---- migrations --------------------------------------------------------------------------------------------------------
 
-const OVER = new Set(['DONE', 'CANCELLED', 'FAILED']);
+const OVER = new Set(['MIGRATION_PHASE_DONE', 'MIGRATION_PHASE_CANCELLED', 'MIGRATION_PHASE_FAILED']);
 
 export function showMigrations(data) {
   const all = data.migrations ?? [];
@@ -121,7 +121,7 @@ function updateMigration(element, one) {
   text(what, `${one.table}/${one.partition}  ${way(one)}`);
   text(phase, words(one.phase));
   attribute(phase, 'data-phase', one.phase);
-  const done = one.phase === 'DONE' ? 100 : (one.percent ?? 0);
+  const done = one.phase === 'MIGRATION_PHASE_DONE' ? 100 : (one.percent ?? 0);
   progress.value = done;
   progress.hidden = OVER.has(one.phase);
   percent.hidden = OVER.has(one.phase);

@@ -1,18 +1,18 @@
 package io.aitta.admin;
 
-import static io.aitta.proto.v1.CheckKind.CHECK_CLOCK;
-import static io.aitta.proto.v1.CheckKind.CHECK_DISK;
-import static io.aitta.proto.v1.CheckKind.CHECK_EPOCH;
-import static io.aitta.proto.v1.CheckKind.CHECK_LAG;
-import static io.aitta.proto.v1.CheckKind.CHECK_META;
-import static io.aitta.proto.v1.CheckKind.CHECK_MOVE;
-import static io.aitta.proto.v1.CheckKind.CHECK_NODE;
-import static io.aitta.proto.v1.CheckKind.CHECK_ORCHESTRATOR;
-import static io.aitta.proto.v1.CheckKind.CHECK_PARTITION;
-import static io.aitta.proto.v1.CheckKind.CHECK_REPLICA;
-import static io.aitta.proto.v1.CheckVerdict.VERDICT_CRITICAL;
-import static io.aitta.proto.v1.CheckVerdict.VERDICT_DEGRADED;
-import static io.aitta.proto.v1.CheckVerdict.VERDICT_HEALTHY;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_CLOCK;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_DISK;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_EPOCH;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_LAG;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_META;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_MOVE;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_NODE;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_ORCHESTRATOR;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_PARTITION;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_REPLICA;
+import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
+import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
+import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
@@ -104,12 +104,13 @@ final class CheckRules {
         String id = node.getId();
         var vitals = cluster.vitals().get(new NodeId(id));
         switch (node.getState()) {
-            case NODE_DOWN -> about(VERDICT_DEGRADED, CHECK_NODE, id, away(node, "is down"));
-            case NODE_UNREACHABLE -> about(VERDICT_DEGRADED, CHECK_NODE, id, away(node, "cannot be reached"));
-            case NODE_JOINING -> about(VERDICT_HEALTHY, CHECK_NODE, id, "is joining");
+            case NODE_STATE_DOWN -> about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, away(node, "is down"));
+            case NODE_STATE_UNREACHABLE ->
+                about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, away(node, "cannot be reached"));
+            case NODE_STATE_JOINING -> about(CHECK_VERDICT_HEALTHY, CHECK_KIND_NODE, id, "is joining");
             default -> {
                 if (vitals == null) {
-                    about(VERDICT_DEGRADED, CHECK_NODE, id, away(node, "is up and does not answer"));
+                    about(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, id, away(node, "is up and does not answer"));
                 }
             }
         }
@@ -123,13 +124,18 @@ final class CheckRules {
 
     private void draining(String node) {
         Set<NodeId> up = cluster.nodes().stream()
-                .filter(one -> one.getState() == NodeState.NODE_UP || one.getState() == NodeState.NODE_DRAINING)
+                .filter(one ->
+                        one.getState() == NodeState.NODE_STATE_UP || one.getState() == NodeState.NODE_STATE_DRAINING)
                 .map(one -> new NodeId(one.getId()))
                 .collect(Collectors.toSet());
         String stranded = UnmovableReplicas.on(cluster.topology(), new NodeId(node), up).stream()
                 .map(some -> "; " + some.sentence())
                 .collect(Collectors.joining());
-        about(stranded.isEmpty() ? VERDICT_HEALTHY : VERDICT_DEGRADED, CHECK_NODE, node, "is being drained" + stranded);
+        about(
+                stranded.isEmpty() ? CHECK_VERDICT_HEALTHY : CHECK_VERDICT_DEGRADED,
+                CHECK_KIND_NODE,
+                node,
+                "is being drained" + stranded);
     }
 
     private static String away(Node node, String how) {
@@ -144,8 +150,8 @@ final class CheckRules {
             String left =
                     String.format(Locale.ROOT, "%,d MiB of %,d MiB", disk.freeBytes() / MIB, disk.totalBytes() / MIB);
             about(
-                    isCritical ? VERDICT_CRITICAL : VERDICT_DEGRADED,
-                    CHECK_DISK,
+                    isCritical ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
+                    CHECK_KIND_DISK,
                     node,
                     "has " + left + " left on the disk of " + disk.path());
         }
@@ -163,8 +169,8 @@ final class CheckRules {
         for (Vitals vitals : cluster.vitals().values()) {
             if (vitals.epoch() < newest) {
                 about(
-                        VERDICT_DEGRADED,
-                        CHECK_EPOCH,
+                        CHECK_VERDICT_DEGRADED,
+                        CHECK_KIND_EPOCH,
                         vitals.node().value(),
                         "knows the topology of epoch " + vitals.epoch() + ", but the newest epoch is " + newest);
             }
@@ -186,8 +192,8 @@ final class CheckRules {
             long surely = Math.abs(difference) - vitals.clockUncertaintyMillis();
             if (surely > MAX_CLOCK_DIFFERENCE_MILLIS) {
                 about(
-                        surely > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? VERDICT_CRITICAL : VERDICT_DEGRADED,
-                        CHECK_CLOCK,
+                        surely > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
+                        CHECK_KIND_CLOCK,
                         vitals.node().value(),
                         "has a clock that is " + Math.abs(difference) + " ms "
                                 + (difference > 0 ? "ahead of" : "behind") + " the others'");
@@ -198,19 +204,19 @@ final class CheckRules {
     private void orchestrator() {
         if (cluster.planned().isEmpty()) {
             about(
-                    VERDICT_DEGRADED,
-                    CHECK_ORCHESTRATOR,
+                    CHECK_VERDICT_DEGRADED,
+                    CHECK_KIND_ORCHESTRATOR,
                     "",
                     "the orchestrator does not answer: nothing is repaired, moved or changed meanwhile");
         } else if (cluster.planned().getAsInt() > 0) {
             about(
-                    VERDICT_HEALTHY,
-                    CHECK_MOVE,
+                    CHECK_VERDICT_HEALTHY,
+                    CHECK_KIND_MOVE,
                     "",
                     cluster.planned().getAsInt() + " moves are planned and wait for their turn");
         }
         if (cluster.topology().moves().balancingPaused()) {
-            about(VERDICT_HEALTHY, CHECK_MOVE, "", "balancing is paused");
+            about(CHECK_VERDICT_HEALTHY, CHECK_KIND_MOVE, "", "balancing is paused");
         }
         cluster.moves().forEach(this::move);
     }
@@ -221,7 +227,7 @@ final class CheckRules {
         String message = waits
                 ? "migration " + move.getId() + " makes no progress: " + move.getMessage()
                 : "migration " + move.getId() + " is under way, " + move.getPercent() + " %";
-        add(waits ? VERDICT_DEGRADED : VERDICT_HEALTHY, CHECK_MOVE, message)
+        add(waits ? CHECK_VERDICT_DEGRADED : CHECK_VERDICT_HEALTHY, CHECK_KIND_MOVE, message)
                 .setTable(move.getTable())
                 .setPartition(move.getPartition());
     }
@@ -229,24 +235,29 @@ final class CheckRules {
     // ---- partitions ---------------------------------------------------------------------------------------------
 
     private void partition(Partition partition) {
-        long primaries = with(partition, Role.PRIMARY);
+        long primaries = with(partition, Role.ROLE_PRIMARY);
         switch (partition.getState()) {
-            case NO_PRIMARY ->
+            case PARTITION_STATE_NO_PRIMARY ->
                 about(
-                        VERDICT_CRITICAL,
+                        CHECK_VERDICT_CRITICAL,
                         partition,
                         isMeta(partition)
                                 ? "has no primary: the topology cannot be changed"
                                 : "has no primary: it takes no writes and no strong reads");
             case PARTITION_STATE_UNSPECIFIED ->
-                about(VERDICT_DEGRADED, partition, "may have no primary: nodes that could hold it do not answer");
-            case STUCK -> about(VERDICT_DEGRADED, partition, "is stuck: its primary is being handed over");
-            case SLOWDOWN -> about(VERDICT_DEGRADED, partition, "slows down writes so that a replica can catch up");
+                about(CHECK_VERDICT_DEGRADED, partition, "may have no primary: nodes that could hold it do not answer");
+            case PARTITION_STATE_STUCK ->
+                about(CHECK_VERDICT_DEGRADED, partition, "is stuck: its primary is being handed over");
+            case PARTITION_STATE_SLOWDOWN ->
+                about(CHECK_VERDICT_DEGRADED, partition, "slows down writes so that a replica can catch up");
             default -> {}
         }
-        long voters = primaries + with(partition, Role.SECONDARY);
+        long voters = primaries + with(partition, Role.ROLE_SECONDARY);
         if (voters < partition.getReplicasWanted()) {
-            about(VERDICT_DEGRADED, partition, "has " + voters + " of " + partition.getReplicasWanted() + " voters");
+            about(
+                    CHECK_VERDICT_DEGRADED,
+                    partition,
+                    "has " + voters + " of " + partition.getReplicasWanted() + " voters");
         }
         partition.getReplicasList().forEach(replica -> replica(partition, replica));
     }
@@ -259,20 +270,20 @@ final class CheckRules {
             return;
         }
         if (!state.getKnown()) {
-            about(CHECK_REPLICA, partition, replica, "is not there");
+            about(CHECK_KIND_REPLICA, partition, replica, "is not there");
         } else if (state.getFailed()) {
-            about(CHECK_REPLICA, partition, replica, "has not been recovered, or its binlog has failed");
+            about(CHECK_KIND_REPLICA, partition, replica, "has not been recovered, or its binlog has failed");
         } else if (state.getPutBack()) {
             about(
-                    CHECK_REPLICA,
+                    CHECK_KIND_REPLICA,
                     partition,
                     replica,
                     "has lost log entries that it acknowledged: its disk was restored to an earlier state. It cannot vote"
                             + " until it has a full copy: do not stop other nodes until then");
         } else if (state.getCopying()) {
-            about(CHECK_REPLICA, partition, replica, "is being given a full copy");
+            about(CHECK_KIND_REPLICA, partition, replica, "is being given a full copy");
         } else if (state.getLag() > MAX_LAG) {
-            about(CHECK_LAG, partition, replica, "lacks " + state.getLag() + " log entries");
+            about(CHECK_KIND_LAG, partition, replica, "lacks " + state.getLag() + " log entries");
         }
     }
 
@@ -293,14 +304,14 @@ final class CheckRules {
     }
 
     private void about(CheckVerdict severity, Partition partition, String what) {
-        add(severity, isMeta(partition) ? CHECK_META : CHECK_PARTITION, name(partition) + " " + what)
+        add(severity, isMeta(partition) ? CHECK_KIND_META : CHECK_KIND_PARTITION, name(partition) + " " + what)
                 .setTable(partition.getTable())
                 .setPartition(partition.getPartition());
     }
 
     private void about(CheckKind kind, Partition partition, Replica replica, String what) {
         String whose = "the replica of " + name(partition) + " on node " + replica.getNode();
-        add(VERDICT_DEGRADED, kind, whose + " " + what)
+        add(CHECK_VERDICT_DEGRADED, kind, whose + " " + what)
                 .setNode(replica.getNode())
                 .setTable(partition.getTable())
                 .setPartition(partition.getPartition());

@@ -80,7 +80,7 @@ record CheckService(
     // ---- the response -------------------------------------------------------------------------------------------
 
     private static boolean isProblem(CheckFinding finding) {
-        return finding.getSeverity() != CheckVerdict.VERDICT_HEALTHY;
+        return finding.getSeverity() != CheckVerdict.CHECK_VERDICT_HEALTHY;
     }
 
     private record About(int kind, String node, String table, int partition) {
@@ -109,7 +109,7 @@ record CheckService(
         var message = CheckClusterResponse.newBuilder()
                 .setVerdict(
                         sorted.isEmpty()
-                                ? CheckVerdict.VERDICT_HEALTHY
+                                ? CheckVerdict.CHECK_VERDICT_HEALTHY
                                 : sorted.get(0).getSeverity())
                 .setEpoch(cluster.topology().epoch().value())
                 .setPartitions(cluster.partitions().size())

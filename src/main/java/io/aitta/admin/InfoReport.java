@@ -51,7 +51,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                         .sum());
         var own = partitions.stream().filter(one -> one.getTable().equals(name)).toList();
         status.setWithoutPrimary((int) own.stream()
-                .filter(one -> one.getState() == PartitionState.NO_PRIMARY)
+                .filter(one -> one.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());
         var replicas = own.stream()
                 .flatMap(one -> one.getReplicasList().stream())
@@ -69,9 +69,9 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .filter(replica -> replica.getNode().equals(node.getId()))
                 .toList();
         var states = held.stream().map(Replica::getState).toList();
-        status.setPrimaries(count(held, Role.PRIMARY))
-                .setSecondaries(count(held, Role.SECONDARY))
-                .setLearners(count(held, Role.LEARNER))
+        status.setPrimaries(count(held, Role.ROLE_PRIMARY))
+                .setSecondaries(count(held, Role.ROLE_SECONDARY))
+                .setLearners(count(held, Role.ROLE_LEARNER))
                 .setReplicasDown(down(states))
                 .setMaxLag(maxLag(states));
         reported.ifPresent(report -> status.setKeysReadPerSecond(report.readsPerSecond())

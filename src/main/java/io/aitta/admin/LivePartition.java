@@ -63,9 +63,9 @@ final class LivePartition {
                     .get(node)))) {
                 replica.getStateBuilder().setCopying(true);
             }
-            if (primary.isPresent() && replica.getRole() != io.aitta.proto.v1.Role.LEARNER) {
+            if (primary.isPresent() && replica.getRole() != io.aitta.proto.v1.Role.ROLE_LEARNER) {
                 boolean leads = primary.get().node().equals(node);
-                replica.setRole(leads ? io.aitta.proto.v1.Role.PRIMARY : io.aitta.proto.v1.Role.SECONDARY);
+                replica.setRole(leads ? io.aitta.proto.v1.Role.ROLE_PRIMARY : io.aitta.proto.v1.Role.ROLE_SECONDARY);
             }
         }
         return message.build();
@@ -112,16 +112,18 @@ final class LivePartition {
     private static PartitionState state(PartitionInfo info, Optional<Leader> primary, LiveState.Reports reports) {
         if (primary.isPresent()) {
             if (reports.group(info.id()).filter(LivePartition::lacksMajority).isPresent()) {
-                return PartitionState.NO_PRIMARY;
+                return PartitionState.PARTITION_STATE_NO_PRIMARY;
             }
             var report = primary.get().report();
             return report.transferring()
-                    ? PartitionState.STUCK
-                    : report.slowedDown() ? PartitionState.SLOWDOWN : PartitionState.ACTIVE;
+                    ? PartitionState.PARTITION_STATE_STUCK
+                    : report.slowedDown()
+                            ? PartitionState.PARTITION_STATE_SLOWDOWN
+                            : PartitionState.PARTITION_STATE_ACTIVE;
         }
         // A node that is up but has sent no report may have the primary.
         boolean maybe = info.voters().stream().anyMatch(reports::isSilent);
-        return maybe ? PartitionState.PARTITION_STATE_UNSPECIFIED : PartitionState.NO_PRIMARY;
+        return maybe ? PartitionState.PARTITION_STATE_UNSPECIFIED : PartitionState.PARTITION_STATE_NO_PRIMARY;
     }
 
     /** Whether the primary has lost its majority. It keeps the role until the next request, but cannot serve any. */

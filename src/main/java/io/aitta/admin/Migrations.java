@@ -1,5 +1,6 @@
 package io.aitta.admin;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.GroupStatus;
@@ -63,9 +64,9 @@ final class Migrations {
         return of(ended.move())
                 .setPhase(
                         switch (ended.outcome()) {
-                            case DONE -> MigrationPhase.DONE;
-                            case CANCELLED -> MigrationPhase.CANCELLED;
-                            case FAILED -> MigrationPhase.FAILED;
+                            case DONE -> MigrationPhase.MIGRATION_PHASE_DONE;
+                            case CANCELLED -> MigrationPhase.MIGRATION_PHASE_CANCELLED;
+                            case FAILED -> MigrationPhase.MIGRATION_PHASE_FAILED;
                         })
                 .setPercent(ended.outcome() == EndedMove.Outcome.DONE ? 100 : 0)
                 .setMessage(ended.message())
@@ -74,7 +75,7 @@ final class Migrations {
     }
 
     static MoveCause cause(Move.Cause cause) {
-        return MoveCause.valueOf(cause.name());
+        return ApiEnums.of(MoveCause.class, cause.name());
     }
 
     private static Migration.Builder of(Move move) {
@@ -91,10 +92,10 @@ final class Migrations {
 
     private static MigrationPhase phase(Move move, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         if (move.cancelling()) {
-            return MigrationPhase.TAKING_BACK;
+            return MigrationPhase.MIGRATION_PHASE_TAKING_BACK;
         }
         if (report.isEmpty()) {
-            return MigrationPhase.WAITING;
+            return MigrationPhase.MIGRATION_PHASE_WAITING;
         }
         var group = report.get();
         boolean leaves = move.from().filter(group.membership()::contains).isPresent();
@@ -103,10 +104,12 @@ final class Migrations {
         }
         if (!leaves) {
             // The old replica is gone, but the topology does not show it yet.
-            return MigrationPhase.LEAVING;
+            return MigrationPhase.MIGRATION_PHASE_LEAVING;
         }
         boolean leads = move.from().get().equals(group.primary());
-        return leads || group.transferring() ? MigrationPhase.HANDING_OVER : MigrationPhase.LEAVING;
+        return leads || group.transferring()
+                ? MigrationPhase.MIGRATION_PHASE_HANDING_OVER
+                : MigrationPhase.MIGRATION_PHASE_LEAVING;
     }
 
     /** Whether the new replica has its final role and has caught up. */
@@ -122,27 +125,30 @@ final class Migrations {
     private static MigrationPhase arriving(NodeId to, PartitionReport group, Optional<ReplicaReport> target) {
         var peer = group.peers().get(to);
         if (!group.membership().contains(to) || peer == null) {
-            return MigrationPhase.WAITING;
+            return MigrationPhase.MIGRATION_PHASE_WAITING;
         }
         boolean copying =
                 peer.copying() || target.filter(copy -> copy.copyBytes() > 0).isPresent();
         if (copying) {
-            return MigrationPhase.COPYING;
+            return MigrationPhase.MIGRATION_PHASE_COPYING;
         }
-        return to.equals(group.slowedFor()) ? MigrationPhase.SLOWING_DOWN : MigrationPhase.CATCHING_UP;
+        return to.equals(group.slowedFor())
+                ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN
+                : MigrationPhase.MIGRATION_PHASE_CATCHING_UP;
     }
 
     private static int percent(
             Move move, MigrationPhase phase, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         return switch (phase) {
-            case COPYING ->
+            case MIGRATION_PHASE_COPYING ->
                 target.filter(copy -> copy.copyBytes() > 0)
                         .map(copy ->
                                 (int) (Math.min(1.0, (double) copy.copiedBytes() / copy.copyBytes()) * COPIED_PERCENT))
                         .orElse(0);
-            case CATCHING_UP, SLOWING_DOWN ->
+            case MIGRATION_PHASE_CATCHING_UP, MIGRATION_PHASE_SLOWING_DOWN ->
                 peer(move, report).map(peer -> caughtUp(report.get(), peer)).orElse(0);
-            case HANDING_OVER, LEAVING -> move.to().isPresent() ? 100 : 0;
+            case MIGRATION_PHASE_HANDING_OVER, MIGRATION_PHASE_LEAVING ->
+                move.to().isPresent() ? 100 : 0;
             default -> 0;
         };
     }
@@ -172,10 +178,10 @@ final class Migrations {
         if (silent.isPresent()) {
             return "node " + move.to().get() + " does not answer";
         }
-        if (phase == MigrationPhase.WAITING && !report.get().settled()) {
+        if (phase == MigrationPhase.MIGRATION_PHASE_WAITING && !report.get().settled()) {
             return "waiting for another membership change of the partition";
         }
-        if (phase == MigrationPhase.COPYING
+        if (phase == MigrationPhase.MIGRATION_PHASE_COPYING
                 && target.filter(copy -> copy.copyBytes() == 0).isPresent()) {
             return "the copy has not started: node " + move.to().get()
                     + " fetches its maximum number of copies, or its log has an error";

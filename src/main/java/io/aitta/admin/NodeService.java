@@ -68,7 +68,7 @@ record NodeService(OrderSender orders, TopologyView view, TopologySource message
                 .skip(Math.max(0, removed.size() - REMOVED_SHOWN))
                 .map(id -> Node.newBuilder()
                         .setId(id)
-                        .setState(NodeState.NODE_REMOVED)
+                        .setState(NodeState.NODE_STATE_REMOVED)
                         .build())
                 .toList();
     }

@@ -131,13 +131,15 @@ record ReplicaComparison(TopologyView view, TopologySource messages, LiveState l
 
     private static ComparisonResult overall(List<ReplicaDigest> replicas) {
         var results = replicas.stream().map(ReplicaDigest::getResult).collect(Collectors.toSet());
-        for (var worst :
-                List.of(ComparisonResult.COMPARING, ComparisonResult.REPLICAS_DIFFER, ComparisonResult.NOT_COMPARED)) {
+        for (var worst : List.of(
+                ComparisonResult.COMPARISON_RESULT_COMPARING,
+                ComparisonResult.COMPARISON_RESULT_DIFFERENT,
+                ComparisonResult.COMPARISON_RESULT_NOT_COMPARED)) {
             if (results.contains(worst)) {
                 return worst;
             }
         }
-        return ComparisonResult.REPLICAS_EQUAL;
+        return ComparisonResult.COMPARISON_RESULT_EQUAL;
     }
 
     /**
@@ -167,16 +169,16 @@ record ReplicaComparison(TopologyView view, TopologySource messages, LiveState l
                 .setLogTerm(digest.term())
                 .setMessage(digest.message());
         switch (digest.state()) {
-            case WAITING, READING -> message.setResult(ComparisonResult.COMPARING);
-            case FAILED -> message.setResult(ComparisonResult.NOT_COMPARED);
+            case WAITING, READING -> message.setResult(ComparisonResult.COMPARISON_RESULT_COMPARING);
+            case FAILED -> message.setResult(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED);
             case DONE -> {
                 message.setDigest(digest.content().whole())
                         .setRows(digest.content().rows())
                         .setBytes(digest.content().bytes());
                 if (digest.equals(common.orElseThrow())) {
-                    message.setResult(ComparisonResult.REPLICAS_EQUAL);
+                    message.setResult(ComparisonResult.COMPARISON_RESULT_EQUAL);
                 } else {
-                    message.setResult(ComparisonResult.REPLICAS_DIFFER)
+                    message.setResult(ComparisonResult.COMPARISON_RESULT_DIFFERENT)
                             .setMessage(difference(digest, common.orElseThrow()));
                 }
             }

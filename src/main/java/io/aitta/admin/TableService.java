@@ -1,6 +1,7 @@
 package io.aitta.admin;
 
 import io.aitta.config.LimitSettings;
+import io.aitta.core.ApiEnums;
 import io.aitta.core.topology.Order;
 import io.aitta.core.topology.TableOptions.Consistency;
 import io.aitta.core.topology.rules.TopologyState;
@@ -105,7 +106,7 @@ record TableService(OrderSender orders, TopologySource messages, LimitSettings l
     private static Consistency consistency(ReadConsistency consistency) {
         return consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED
                 ? Consistency.STRONG
-                : Consistency.valueOf(consistency.name());
+                : Consistency.valueOf(ApiEnums.shortName(consistency));
     }
 
     private void check(TableOptions options) {
@@ -118,7 +119,9 @@ record TableService(OrderSender orders, TopologySource messages, LimitSettings l
         if (options.getDefaultReadConsistency() == ReadConsistency.UNRECOGNIZED
                 || options.hasDefaultReadConsistency()
                         && options.getDefaultReadConsistency() == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED) {
-            throw AdminChecks.badOption("options.default_read_consistency", "it must be STRONG, SESSION or EVENTUAL");
+            throw AdminChecks.badOption(
+                    "options.default_read_consistency",
+                    "it must be READ_CONSISTENCY_STRONG, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
         }
         if (Integer.compareUnsigned(options.getMaxValueBytes(), limits.valueBytes()) > 0) {
             throw AdminChecks.badOption(

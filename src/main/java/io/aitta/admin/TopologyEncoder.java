@@ -1,5 +1,6 @@
 package io.aitta.admin;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.core.HostPort;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
@@ -104,9 +105,9 @@ final class TopologyEncoder {
     /** @param primary null: none is known */
     private static Role role(ReplicaInfo replica, NodeId primary) {
         if (replica.role() == ReplicaInfo.Role.LEARNER) {
-            return Role.LEARNER;
+            return Role.ROLE_LEARNER;
         }
-        return replica.node().equals(primary) ? Role.PRIMARY : Role.SECONDARY;
+        return replica.node().equals(primary) ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY;
     }
 
     private static Node encode(NodeInfo node, NodeState state, Map<Role, Integer> load) {
@@ -118,9 +119,9 @@ final class TopologyEncoder {
                 .setZone(node.zone())
                 .setWeight(node.weight())
                 .setState(state)
-                .setPrimaries(load.getOrDefault(Role.PRIMARY, 0))
-                .setSecondaries(load.getOrDefault(Role.SECONDARY, 0))
-                .setLearners(load.getOrDefault(Role.LEARNER, 0))
+                .setPrimaries(load.getOrDefault(Role.ROLE_PRIMARY, 0))
+                .setSecondaries(load.getOrDefault(Role.ROLE_SECONDARY, 0))
+                .setLearners(load.getOrDefault(Role.ROLE_LEARNER, 0))
                 .setDraining(node.orders().draining())
                 .setLost(node.orders().lost());
         if (node.redisPort() != 0) {
@@ -177,8 +178,8 @@ final class TopologyEncoder {
     private static io.aitta.proto.v1.TableOptions encode(TableOptions options) {
         return io.aitta.proto.v1.TableOptions.newBuilder()
                 .setDefaultTimeToLiveMillis(options.defaultTimeToLiveMillis())
-                .setDefaultReadConsistency(
-                        ReadConsistency.valueOf(options.defaultConsistency().name()))
+                .setDefaultReadConsistency(ApiEnums.of(
+                        ReadConsistency.class, options.defaultConsistency().name()))
                 .setMaxValueBytes(options.maxValueBytes())
                 .build();
     }

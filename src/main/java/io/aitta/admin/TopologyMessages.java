@@ -58,9 +58,9 @@ public final class TopologyMessages implements TopologySource, AutoCloseable {
 
     private NodeState state(NodeInfo node) {
         return switch (states.of(node.id())) {
-            case UP -> node.orders().draining() ? NodeState.NODE_DRAINING : NodeState.NODE_UP;
-            case UNREACHABLE -> NodeState.NODE_UNREACHABLE;
-            case DOWN -> NodeState.NODE_DOWN;
+            case UP -> node.orders().draining() ? NodeState.NODE_STATE_DRAINING : NodeState.NODE_STATE_UP;
+            case UNREACHABLE -> NodeState.NODE_STATE_UNREACHABLE;
+            case DOWN -> NodeState.NODE_STATE_DOWN;
         };
     }
 
@@ -80,7 +80,7 @@ public final class TopologyMessages implements TopologySource, AutoCloseable {
                         Node.newBuilder()
                                 .setId(member.node().value())
                                 .setClusterEndpoint(member.endpoint())
-                                .setState(NodeState.NODE_JOINING)
+                                .setState(NodeState.NODE_STATE_JOINING)
                                 .build());
             }
         }

@@ -1,5 +1,6 @@
 package io.aitta.backup;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPosition;
@@ -95,18 +96,15 @@ public record Manifest(
         static Options of(TableOptions options) {
             return new Options(
                     options.getDefaultTimeToLiveMillis(),
-                    options.getDefaultReadConsistency().name(),
+                    ApiEnums.shortName(options.getDefaultReadConsistency()),
                     options.getMaxValueBytes());
         }
 
         TableOptions toProto() {
-            var consistency = ReadConsistency.valueOf(defaultReadConsistency);
+            String consistency = defaultReadConsistency.endsWith("UNSPECIFIED") ? "STRONG" : defaultReadConsistency;
             return TableOptions.newBuilder()
                     .setDefaultTimeToLiveMillis(defaultTimeToLiveMillis)
-                    .setDefaultReadConsistency(
-                            consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED
-                                    ? ReadConsistency.STRONG
-                                    : consistency)
+                    .setDefaultReadConsistency(ApiEnums.of(ReadConsistency.class, consistency))
                     .setMaxValueBytes(maxValueBytes)
                     .build();
         }

@@ -57,16 +57,16 @@ record Replay(BackupDirectory directory, long untilMillis) {
     private void apply(ReplayedRows rows, Link link, Event event) throws IOException {
         try {
             switch (event.getKind()) {
-                case SET -> rows.set(event);
-                case DELETE, EXPIRED -> rows.remove(event.getKey());
-                case EXPIRY_CHANGED -> {
+                case KIND_SET -> rows.set(event);
+                case KIND_DELETE, KIND_EXPIRED -> rows.remove(event.getKey());
+                case KIND_EXPIRY_CHANGED -> {
                     if (!rows.expire(event)) {
                         throw new Damaged(
                                 "'" + directory.file(link) + "' changes the time to live of a key that does not exist");
                     }
                 }
-                case FIELDS_CHANGED -> rows.changeFields(event);
-                case RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
+                case KIND_FIELDS_CHANGED -> rows.changeFields(event);
+                case KIND_RANGE_DELETED -> rows.removeRange(new KeySpan(event.getKey(), event.getTo()));
                 case KIND_UNSPECIFIED, UNRECOGNIZED ->
                     throw new Damaged(
                             "'" + directory.file(link) + "' holds a change of a kind that this release does not know");

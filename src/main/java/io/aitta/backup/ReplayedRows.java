@@ -80,7 +80,7 @@ final class ReplayedRows implements AutoCloseable {
             }
         }
         // A file with all data describes a hash in the same way.
-        put(event.toBuilder().setKind(Event.Kind.EXPIRY_CHANGED).clearFields().build());
+        put(event.toBuilder().setKind(Event.Kind.KIND_EXPIRY_CHANGED).clearFields().build());
     }
 
     void removeRange(KeySpan span) throws RocksDBException {
@@ -99,7 +99,7 @@ final class ReplayedRows implements AutoCloseable {
                 if (row.startsWith(FIELD)) {
                     var field = FieldKey.of(row.substring(1));
                     var event = Event.newBuilder()
-                            .setKind(Event.Kind.FIELDS_CHANGED)
+                            .setKind(Event.Kind.KIND_FIELDS_CHANGED)
                             .setKey(field.key());
                     event.addFieldsBuilder().setName(field.name()).setValue(ByteString.copyFrom(all.value()));
                     rows.row(event.build());

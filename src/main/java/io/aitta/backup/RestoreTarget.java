@@ -80,7 +80,7 @@ public interface RestoreTarget {
         @Override
         public int nodes() {
             return (int) admin(deadline).listNodes(ListNodesRequest.getDefaultInstance()).getNodesList().stream()
-                    .filter(node -> node.getState() == NodeState.NODE_UP)
+                    .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
                     .count();
         }
 

@@ -45,7 +45,7 @@ final class RestoreWindow {
     }
 
     void take(String table, Event row) {
-        boolean isOfFields = row.getKind() == Event.Kind.FIELDS_CHANGED;
+        boolean isOfFields = row.getKind() == Event.Kind.KIND_FIELDS_CHANGED;
         if (fieldsTaken && !isOfFields) {
             window.settle();
         }
@@ -78,11 +78,11 @@ final class RestoreWindow {
     private CompletionStage<Boolean> write(String table, Event row) {
         long left = row.hasExpiresAtMillis() ? row.getExpiresAtMillis() - clock.millis() : Long.MAX_VALUE;
         CompletionStage<?> outcome = CompletableFuture.completedStage(null);
-        if (row.getKind() == Event.Kind.FIELDS_CHANGED) {
+        if (row.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
             var fields = new LinkedHashMap<ByteString, ByteString>();
             row.getFieldsList().forEach(field -> fields.put(field.getName(), field.getValue()));
             outcome = target.setFields(table, row.getKey(), fields);
-        } else if (row.getKind() != Event.Kind.EXPIRY_CHANGED) {
+        } else if (row.getKind() != Event.Kind.KIND_EXPIRY_CHANGED) {
             if (left <= 0) {
                 return CompletableFuture.completedStage(false);
             }

@@ -104,7 +104,7 @@ final class Calls {
     /** Returns whether a read may be a SESSION read. An unknown default of the table may be SESSION. */
     private boolean followsPositions(String table, Consistency consistency) {
         ReadConsistency level = level(table, consistency);
-        return level == ReadConsistency.SESSION || level == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
+        return level == ReadConsistency.READ_CONSISTENCY_SESSION || level == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
     }
 
     /** Returns the table's default if the read does not ask for a consistency; UNSPECIFIED if that is unknown. */
@@ -119,7 +119,7 @@ final class Calls {
             return Router.Preference.PRIMARY;
         }
         ReadConsistency level = level(call.place.table(), call.consistency);
-        return level == ReadConsistency.SESSION || level == ReadConsistency.EVENTUAL
+        return level == ReadConsistency.READ_CONSISTENCY_SESSION || level == ReadConsistency.READ_CONSISTENCY_EVENTUAL
                 ? Router.Preference.NEAREST
                 : Router.Preference.PRIMARY;
     }
@@ -129,7 +129,7 @@ final class Calls {
         if (call.ticket != null) {
             header.setSession(call.ticket.stamp());
             if (call.acknowledgement == Acknowledgement.FAST) {
-                header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.FAST);
+                header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
             }
         }
         if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {

@@ -62,12 +62,12 @@ public record Change(
 
     private static Kind kind(Event.Kind kind) {
         return switch (kind) {
-            case SET -> Kind.SET;
-            case DELETE -> Kind.DELETE;
-            case EXPIRED -> Kind.EXPIRED;
-            case EXPIRY_CHANGED -> Kind.EXPIRY_CHANGED;
-            case RANGE_DELETED -> Kind.RANGE_DELETED;
-            case FIELDS_CHANGED -> Kind.FIELDS_CHANGED;
+            case KIND_SET -> Kind.SET;
+            case KIND_DELETE -> Kind.DELETE;
+            case KIND_EXPIRED -> Kind.EXPIRED;
+            case KIND_EXPIRY_CHANGED -> Kind.EXPIRY_CHANGED;
+            case KIND_RANGE_DELETED -> Kind.RANGE_DELETED;
+            case KIND_FIELDS_CHANGED -> Kind.FIELDS_CHANGED;
             case KIND_UNSPECIFIED, UNRECOGNIZED -> Kind.OTHER;
         };
     }

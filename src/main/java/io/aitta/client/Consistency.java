@@ -9,14 +9,14 @@ public final class Consistency {
     /** The table's default: STRONG, unless the table was given another one. */
     public static final Consistency TABLE_DEFAULT = new Consistency(ReadConsistency.READ_CONSISTENCY_UNSPECIFIED, 0);
     /** Sees every write that was acknowledged before the read began. The primary answers. */
-    public static final Consistency STRONG = new Consistency(ReadConsistency.STRONG, 0);
+    public static final Consistency STRONG = new Consistency(ReadConsistency.READ_CONSISTENCY_STRONG, 0);
     /**
      * Sees everything that this client has written or read before, so that it never goes back in time. The nearest replica
      * answers, as soon as it has these writes.
      */
-    public static final Consistency SESSION = new Consistency(ReadConsistency.SESSION, 0);
+    public static final Consistency SESSION = new Consistency(ReadConsistency.READ_CONSISTENCY_SESSION, 0);
 
-    private static final Consistency EVENTUAL = new Consistency(ReadConsistency.EVENTUAL, 0);
+    private static final Consistency EVENTUAL = new Consistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL, 0);
 
     private final ReadConsistency level;
     private final long maxStalenessMillis;
@@ -38,7 +38,8 @@ public final class Consistency {
      * @throws IllegalArgumentException if it is not above zero
      */
     public static Consistency eventual(Duration maxStaleness) {
-        return new Consistency(ReadConsistency.EVENTUAL, Millis.of("the greatest staleness", maxStaleness));
+        return new Consistency(
+                ReadConsistency.READ_CONSISTENCY_EVENTUAL, Millis.of("the greatest staleness", maxStaleness));
     }
 
     ReadConsistency level() {
@@ -67,6 +68,7 @@ public final class Consistency {
         if (level == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED) {
             return "TABLE_DEFAULT";
         }
-        return maxStalenessMillis == 0 ? level.name() : level + " of at most " + maxStalenessMillis + " ms";
+        String name = level.name().substring("READ_CONSISTENCY_".length());
+        return maxStalenessMillis == 0 ? name : name + " of at most " + maxStalenessMillis + " ms";
     }
 }

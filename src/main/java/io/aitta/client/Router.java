@@ -182,7 +182,7 @@ final class Router {
 
     /** A node that is being drained serves requests until its last replica has moved. */
     private static boolean isUp(Node node) {
-        return node.getState() == NodeState.NODE_UP || node.getState() == NodeState.NODE_DRAINING;
+        return node.getState() == NodeState.NODE_STATE_UP || node.getState() == NodeState.NODE_STATE_DRAINING;
     }
 
     /** A learner serves clients in its own zone. During a migration it may not have its data yet. */
@@ -196,11 +196,11 @@ final class Router {
         var far = new ArrayList<Endpoint>();
         for (Replica replica : partition.getReplicasList()) {
             Node node = nodes.get(replica.getNode());
-            if (node == null || replica.getRole() == Role.LEARNER && !servesReads(partition, node)) {
+            if (node == null || replica.getRole() == Role.ROLE_LEARNER && !servesReads(partition, node)) {
                 continue;
             }
             Endpoint endpoint = endpoints.get(replica.getNode());
-            if (replica.getRole() == Role.PRIMARY) {
+            if (replica.getRole() == Role.ROLE_PRIMARY) {
                 table.primaries.set(number, endpoint);
             }
             if (isUp(node)) {

@@ -241,8 +241,10 @@ public final class Problem extends RuntimeException {
     private KeyError.Kind kind() {
         // After an unexpected failure nobody knows whether a write was done.
         if (isOutcomeUnknown() || code == Code.INTERNAL) {
-            return KeyError.Kind.OUTCOME_UNKNOWN;
+            return KeyError.Kind.KIND_OUTCOME_UNKNOWN;
         }
-        return retryMillis > 0 || code == Code.DEADLINE_EXCEEDED ? KeyError.Kind.UNAVAILABLE : KeyError.Kind.REFUSED;
+        return retryMillis > 0 || code == Code.DEADLINE_EXCEEDED
+                ? KeyError.Kind.KIND_UNAVAILABLE
+                : KeyError.Kind.KIND_REFUSED;
     }
 }

@@ -34,7 +34,7 @@ public final class RoutingTable {
             TableRoutes routes = tables.get(partition.getTable());
             if (routes != null && partition.getPartition() < routes.routes.length) {
                 partition.getReplicasList().stream()
-                        .filter(replica -> replica.getRole() == Role.PRIMARY)
+                        .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
                         .findFirst()
                         .ifPresent(primary -> routes.routes[partition.getPartition()] = PartitionRoute.newBuilder()
                                 .setPartition(partition.getPartition())
@@ -181,9 +181,10 @@ public final class RoutingTable {
          */
         public ReadConsistency defaultConsistency() {
             return switch (table.getOptions().getDefaultReadConsistency()) {
-                case EVENTUAL -> ReadConsistency.EVENTUAL;
-                case SESSION -> ReadConsistency.SESSION;
-                case STRONG, READ_CONSISTENCY_UNSPECIFIED, UNRECOGNIZED -> ReadConsistency.STRONG;
+                case READ_CONSISTENCY_EVENTUAL -> ReadConsistency.READ_CONSISTENCY_EVENTUAL;
+                case READ_CONSISTENCY_SESSION -> ReadConsistency.READ_CONSISTENCY_SESSION;
+                case READ_CONSISTENCY_STRONG, READ_CONSISTENCY_UNSPECIFIED, UNRECOGNIZED ->
+                    ReadConsistency.READ_CONSISTENCY_STRONG;
             };
         }
 

@@ -1,5 +1,6 @@
 package io.aitta.orchestrator;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.EndedMove;
@@ -56,7 +57,7 @@ final class MoveCodec {
                 .setTo(move.to().map(NodeId::value).orElse(""))
                 .setFrom(move.from().map(NodeId::value).orElse(""))
                 .setLearner(move.role() == ReplicaInfo.Role.LEARNER)
-                .setCause(MoveCause.valueOf(move.cause().name()).getNumber())
+                .setCause(ApiEnums.of(MoveCause.class, move.cause().name()).getNumber())
                 .setCancelling(move.cancelling())
                 .setBegunMillis(move.begunMillis());
         move.replicasBefore().ifPresent(record::setReplicasBefore);
@@ -123,12 +124,12 @@ final class MoveCodec {
         };
     }
 
-    /** @param number the number of a constant of {@code aitta.v1.MoveCause}, which has the same names */
+    /** @param number the number of a constant of {@code aitta.v1.MoveCause}, which has the same short names */
     private static Move.Cause cause(int number) {
         var cause = MoveCause.forNumber(number);
         if (cause == null || cause == MoveCause.MOVE_CAUSE_UNSPECIFIED) {
             throw new IllegalArgumentException("a move for the unknown cause " + number);
         }
-        return Move.Cause.valueOf(cause.name());
+        return Move.Cause.valueOf(ApiEnums.shortName(cause));
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.orchestrator;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.core.ApiEnums;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Term;
@@ -134,9 +135,10 @@ public final class TopologyCodec {
         }
         return Optional.of(TableOptionsRecord.newBuilder()
                 .setDefaultTimeToLiveMillis(options.defaultTimeToLiveMillis())
-                .setDefaultReadConsistency(
-                        ReadConsistency.valueOf(options.defaultConsistency().name())
-                                .getNumber())
+                .setDefaultReadConsistency(ApiEnums.of(
+                                ReadConsistency.class,
+                                options.defaultConsistency().name())
+                        .getNumber())
                 .setMaxValueBytes(options.maxValueBytes())
                 .build());
     }
@@ -148,13 +150,13 @@ public final class TopologyCodec {
                 record.getMaxValueBytes());
     }
 
-    /** @param number the number of a constant of {@code aitta.v1.ReadConsistency}, which has the same names; 0: STRONG */
+    /** @param number the number of a constant of {@code aitta.v1.ReadConsistency}, which has the same short names; 0: STRONG */
     private static Consistency consistency(int number) {
         var consistency = ReadConsistency.forNumber(number);
         if (consistency == null) {
             throw new IllegalArgumentException("a table with the unknown consistency " + number);
         }
-        return number == 0 ? Consistency.STRONG : Consistency.valueOf(consistency.name());
+        return number == 0 ? Consistency.STRONG : Consistency.valueOf(ApiEnums.shortName(consistency));
     }
 
     static ZoneLearnersRecord encodeLearners(String zone, int count) {

@@ -156,7 +156,7 @@ final class ServerCommands {
         int voters = request.services.node().topology().current().getPartitionsList().stream()
                 .filter(partition -> partition.getTable().equals(request.client.table))
                 .mapToInt(partition -> (int) partition.getReplicasList().stream()
-                        .filter(replica -> replica.getRole() != Role.LEARNER)
+                        .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
                         .count())
                 .min()
                 .orElse(1);

@@ -120,7 +120,7 @@ class CheckServiceTest {
     void aClusterThatIsWellIsHealthy() {
         var check = check(ONE_LOOK_MILLIS);
         assertThat(check.getFindingsList()).isEmpty();
-        assertThat(check.getVerdict()).isEqualTo(CheckVerdict.VERDICT_HEALTHY);
+        assertThat(check.getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
         assertThat(check.getEpoch()).isEqualTo(12);
         assertThat(check.getPartitions()).isEqualTo(3);
         assertThat(check.getReplicas()).isEqualTo(9);
@@ -136,7 +136,7 @@ class CheckServiceTest {
         nodes.with("n003", NodeState.UNREACHABLE);
         nodes.silent.add(new NodeId("n003"));
         var check = check(ONE_LOOK_MILLIS);
-        assertThat(check.getVerdict()).isEqualTo(CheckVerdict.VERDICT_CRITICAL);
+        assertThat(check.getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
         assertThat(check.getFindingsList())
                 .extracting(CheckFinding::getMessage)
                 .containsExactly(
@@ -164,8 +164,8 @@ class CheckServiceTest {
                         new NodeId("n003"), new GroupStatus.Peer(new LogIndex(100), false, false, false)),
                 Epoch.ZERO));
         finds(
-                CheckVerdict.VERDICT_CRITICAL,
-                CheckKind.CHECK_PARTITION,
+                CheckVerdict.CHECK_VERDICT_CRITICAL,
+                CheckKind.CHECK_KIND_PARTITION,
                 "users/0 has no primary: it takes no writes and no strong reads");
     }
 
@@ -186,8 +186,8 @@ class CheckServiceTest {
         TestViews.offer(view, TopologyState.evolve(view.current(), List.of(drained)));
         NODES.forEach(node -> vitals(node, 13, 0, 50 * GIB));
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_NODE,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_NODE,
                 "node n002 is being drained; 3 replicas cannot be moved: table 'users' wants 3 of each partition, and"
                         + " 2 nodes can hold them; add a node or lower the replicas of table 'users'");
         TestViews.offer(view, TopologyState.evolve(view.current(), List.of(new TopologyEvent.ReplicasSet("users", 2))));
@@ -201,8 +201,8 @@ class CheckServiceTest {
     void aNodeThatLagsBehindInTheTopologyIsTold() {
         vitals("n002", 11, 0, 50 * GIB);
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_EPOCH,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_EPOCH,
                 "node n002 knows the topology of epoch 11, but the newest epoch is 12");
     }
 
@@ -212,13 +212,13 @@ class CheckServiceTest {
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
         vitals("n001", 12, -40_000, 50 * GIB);
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_CLOCK,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_CLOCK,
                 "node n001 has a clock that is 40000 ms behind the others'");
         vitals("n001", 12, 70_000, 50 * GIB);
         finds(
-                CheckVerdict.VERDICT_CRITICAL,
-                CheckKind.CHECK_CLOCK,
+                CheckVerdict.CHECK_VERDICT_CRITICAL,
+                CheckKind.CHECK_KIND_CLOCK,
                 "node n001 has a clock that is 70000 ms ahead of the others'");
     }
 
@@ -226,11 +226,11 @@ class CheckServiceTest {
     void aDiskThatFillsUpIsTold() {
         vitals("n003", 12, 0, 4 * GIB);
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_DISK,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_DISK,
                 "node n003 has 4,096 MiB of 102,400 MiB left on the disk of /data");
         vitals("n003", 12, 0, GIB / 2);
-        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.VERDICT_CRITICAL);
+        assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
     }
 
     @Test
@@ -239,8 +239,8 @@ class CheckServiceTest {
         instead(0, "n001", replica(0, Role.PRIMARY, 5_000));
         instead(0, "n003", replica(0, Role.SECONDARY, 4_990));
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_LAG,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_LAG,
                 "the replica of users/0 on node n002 lacks 4900 log entries");
         instead(
                 0,
@@ -259,18 +259,18 @@ class CheckServiceTest {
                         false,
                         false));
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_REPLICA,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_REPLICA,
                 "the replica of users/0 on node n002 has not been recovered, or its binlog has failed");
         instead(0, "n002", null);
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_REPLICA,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_REPLICA,
                 "the replica of users/0 on node n002 is not there");
         instead(0, "n002", replica(0, Role.DISK_RESTORED, 4_990));
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_REPLICA,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_REPLICA,
                 "the replica of users/0 on node n002 has lost log entries that it acknowledged: its disk was restored"
                         + " to an earlier state. It cannot vote until it has a full copy: do not stop other nodes"
                         + " until then");
@@ -279,10 +279,13 @@ class CheckServiceTest {
     @Test
     void anOrchestratorThatDoesNotAnswerIsToldAndWhatItHasToDoIsNoHarm() {
         planned = OptionalInt.empty();
-        assertThat(onlyFinding().getKind()).isEqualTo(CheckKind.CHECK_ORCHESTRATOR);
+        assertThat(onlyFinding().getKind()).isEqualTo(CheckKind.CHECK_KIND_ORCHESTRATOR);
         planned = OptionalInt.of(4);
-        finds(CheckVerdict.VERDICT_HEALTHY, CheckKind.CHECK_MOVE, "4 moves are planned and wait for their turn");
-        assertThat(check(ONE_LOOK_MILLIS).getVerdict()).isEqualTo(CheckVerdict.VERDICT_HEALTHY);
+        finds(
+                CheckVerdict.CHECK_VERDICT_HEALTHY,
+                CheckKind.CHECK_KIND_MOVE,
+                "4 moves are planned and wait for their turn");
+        assertThat(check(ONE_LOOK_MILLIS).getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
     }
 
     @Test
@@ -300,8 +303,8 @@ class CheckServiceTest {
                 view, TopologyState.evolve(view.current(), List.of(new TopologyEvent.MovesBegun(List.of(move)))));
         NODES.forEach(node -> vitals(node, 13, 0, 50 * GIB));
         finds(
-                CheckVerdict.VERDICT_DEGRADED,
-                CheckKind.CHECK_MOVE,
+                CheckVerdict.CHECK_VERDICT_DEGRADED,
+                CheckKind.CHECK_KIND_MOVE,
                 "migration 7 makes no progress: the partition's primary does not answer");
     }
 
@@ -313,6 +316,6 @@ class CheckServiceTest {
         vitals("n002", 11, 0, 50 * GIB);
         assertThat(check(10_000).getFindingsList())
                 .extracting(CheckFinding::getKind)
-                .containsExactly(CheckKind.CHECK_EPOCH);
+                .containsExactly(CheckKind.CHECK_KIND_EPOCH);
     }
 }

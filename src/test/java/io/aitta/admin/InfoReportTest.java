@@ -57,15 +57,15 @@ class InfoReportTest {
     private final List<Partition> partitions = List.of(
             Partition.newBuilder()
                     .setTable("users")
-                    .setState(PartitionState.ACTIVE)
-                    .addReplicas(replica("n1", Role.PRIMARY, 0, true))
-                    .addReplicas(replica("n2", Role.SECONDARY, 42, true))
+                    .setState(PartitionState.PARTITION_STATE_ACTIVE)
+                    .addReplicas(replica("n1", Role.ROLE_PRIMARY, 0, true))
+                    .addReplicas(replica("n2", Role.ROLE_SECONDARY, 42, true))
                     .build(),
             Partition.newBuilder()
                     .setTable("users")
                     .setPartition(1)
-                    .setState(PartitionState.NO_PRIMARY)
-                    .addReplicas(replica("n2", Role.SECONDARY, 0, false))
+                    .setState(PartitionState.PARTITION_STATE_NO_PRIMARY)
+                    .addReplicas(replica("n2", Role.ROLE_SECONDARY, 0, false))
                     .build());
 
     @Test
@@ -99,7 +99,8 @@ class InfoReportTest {
     void aNodeIsToldWithWhatItHolds() {
         var told = new NodeReport(N2, List.of(), 900, 800, 3.5, 4.5, 60_000, List.of());
         var report = new InfoReport("users", partitions, Map.of(N2, figures(10, 10, 0, 0)));
-        var node = Node.newBuilder().setId("n2").setState(NodeState.NODE_UP).build();
+        var node =
+                Node.newBuilder().setId("n2").setState(NodeState.NODE_STATE_UP).build();
         var status = report.node(node, Optional.of(told));
         assertThat(status.getAnswered()).isTrue();
         assertThat(status.getSecondaries()).isEqualTo(2);
@@ -114,7 +115,10 @@ class InfoReportTest {
 
     @Test
     void aNodeThatIsSilentIsSaidToBe() {
-        var node = Node.newBuilder().setId("n9").setState(NodeState.NODE_DOWN).build();
+        var node = Node.newBuilder()
+                .setId("n9")
+                .setState(NodeState.NODE_STATE_DOWN)
+                .build();
         assertThat(new InfoReport("", partitions, Map.of())
                         .node(node, Optional.empty())
                         .getAnswered())

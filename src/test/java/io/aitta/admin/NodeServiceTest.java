@@ -80,7 +80,7 @@ class NodeServiceTest {
         var told = done(admin.describeNode(
                 DescribeNodeRequest.newBuilder().setNode("n001").build(), soon()));
         assertThat(told.getNode().getLoad().getStoreBytes()).isEqualTo(1_000);
-        assertThat(told.getNode().getState()).isEqualTo(io.aitta.proto.v1.NodeState.NODE_UP);
+        assertThat(told.getNode().getState()).isEqualTo(io.aitta.proto.v1.NodeState.NODE_STATE_UP);
         assertThat(told.getPartitionsList()).hasSize(3);
         assertThat(told.getPartitions(0).getReplicas(0).getState().getLogIndex())
                 .isEqualTo(9);
@@ -107,11 +107,11 @@ class NodeServiceTest {
         assertThat(messages.current().getNodesList())
                 .extracting(Node::getId, Node::getState)
                 .containsExactly(
-                        org.assertj.core.groups.Tuple.tuple("n001", io.aitta.proto.v1.NodeState.NODE_UP),
-                        org.assertj.core.groups.Tuple.tuple("n002", io.aitta.proto.v1.NodeState.NODE_DRAINING),
-                        org.assertj.core.groups.Tuple.tuple("n003", io.aitta.proto.v1.NodeState.NODE_UNREACHABLE),
-                        org.assertj.core.groups.Tuple.tuple("n004", io.aitta.proto.v1.NodeState.NODE_DOWN),
-                        org.assertj.core.groups.Tuple.tuple("n005", io.aitta.proto.v1.NodeState.NODE_JOINING));
+                        org.assertj.core.groups.Tuple.tuple("n001", io.aitta.proto.v1.NodeState.NODE_STATE_UP),
+                        org.assertj.core.groups.Tuple.tuple("n002", io.aitta.proto.v1.NodeState.NODE_STATE_DRAINING),
+                        org.assertj.core.groups.Tuple.tuple("n003", io.aitta.proto.v1.NodeState.NODE_STATE_UNREACHABLE),
+                        org.assertj.core.groups.Tuple.tuple("n004", io.aitta.proto.v1.NodeState.NODE_STATE_DOWN),
+                        org.assertj.core.groups.Tuple.tuple("n005", io.aitta.proto.v1.NodeState.NODE_STATE_JOINING));
         var five = TopologyEncoderTest.cluster(5, Map.of());
         evolve(new TopologyEvent.NodeRegistered(five.node(new NodeId("n005")).orElseThrow()));
         evolve(new TopologyEvent.NodeRemoved(new NodeId("n005")));
@@ -120,7 +120,7 @@ class NodeServiceTest {
                 .isEqualTo(4);
         var removed = done(admin.describeNode(
                 DescribeNodeRequest.newBuilder().setNode("n005").build(), soon()));
-        assertThat(removed.getNode().getState()).isEqualTo(io.aitta.proto.v1.NodeState.NODE_REMOVED);
+        assertThat(removed.getNode().getState()).isEqualTo(io.aitta.proto.v1.NodeState.NODE_STATE_REMOVED);
         assertThat(removed.getPartitionsList()).isEmpty();
     }
 

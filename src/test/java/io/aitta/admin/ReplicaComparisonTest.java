@@ -71,7 +71,7 @@ class ReplicaComparisonTest {
             digest(node, 77, SAME);
         }
         var answer = compare("");
-        assertThat(answer.getResult()).isEqualTo(ComparisonResult.REPLICAS_EQUAL);
+        assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_EQUAL);
         assertThat(answer.getLogIndex()).isEqualTo(77);
         assertThat(written).containsExactly(NodeAgents.marker(answer.getComparison()));
         assertThat(answer.getReplicasList())
@@ -85,13 +85,13 @@ class ReplicaComparisonTest {
         digest("n002", 77, SAME);
         digest("n003", 77, SAME);
         var answer = compare("");
-        assertThat(answer.getResult()).isEqualTo(ComparisonResult.REPLICAS_DIFFER);
+        assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_DIFFERENT);
         assertThat(answer.getReplicasList())
                 .extracting(ReplicaDigest::getResult)
                 .containsExactly(
-                        ComparisonResult.REPLICAS_DIFFER,
-                        ComparisonResult.REPLICAS_EQUAL,
-                        ComparisonResult.REPLICAS_EQUAL);
+                        ComparisonResult.COMPARISON_RESULT_DIFFERENT,
+                        ComparisonResult.COMPARISON_RESULT_EQUAL,
+                        ComparisonResult.COMPARISON_RESULT_EQUAL);
         assertThat(answer.getReplicas(0).getMessage())
                 .isEqualTo("its values and its mark differ: it holds 11 rows of 1100 bytes, others 10 of 1000");
     }
@@ -112,9 +112,9 @@ class ReplicaComparisonTest {
         digest("n002", 77, SAME);
         digest("n003", Digest.State.READING, "");
         var answer = compare("");
-        assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARING);
+        assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_COMPARING);
         digest("n003", 77, SAME);
-        assertThat(compare(answer.getComparison()).getResult()).isEqualTo(ComparisonResult.REPLICAS_EQUAL);
+        assertThat(compare(answer.getComparison()).getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_EQUAL);
         assertThat(written).hasSize(1);
     }
 
@@ -125,7 +125,7 @@ class ReplicaComparisonTest {
         nodes.with("n003", NodeState.DOWN);
         nodes.begun.add(new NodeId("n003")); // a node that is down is not asked, but the stub above expects all 3
         var answer = compare("");
-        assertThat(answer.getResult()).isEqualTo(ComparisonResult.NOT_COMPARED);
+        assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED);
         assertThat(answer.getReplicasList())
                 .extracting(ReplicaDigest::getMessage)
                 .containsExactly("", "it is not there", "its node is down");
@@ -140,7 +140,7 @@ class ReplicaComparisonTest {
         }
         writing = new WriteAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "no primary was found"));
         var answer = compare("");
-        assertThat(answer.getResult()).isEqualTo(ComparisonResult.NOT_COMPARED);
+        assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED);
         assertThat(answer.getReplicas(0).getMessage())
                 .isEqualTo("the entry for comparison was not written: no primary was found");
     }

@@ -92,9 +92,9 @@ class ReplicaServiceTest {
         nodes.replica("n002", report(Role.SECONDARY, 7, 90));
         nodes.silent.add(N3);
         var partition = describe().getPartition();
-        assertThat(partition.getState()).isEqualTo(PartitionState.ACTIVE);
+        assertThat(partition.getState()).isEqualTo(PartitionState.PARTITION_STATE_ACTIVE);
         assertThat(partition.getTerm()).isEqualTo(7);
-        assertThat(partition.getReplicas(0).getRole()).isEqualTo(io.aitta.proto.v1.Role.PRIMARY);
+        assertThat(partition.getReplicas(0).getRole()).isEqualTo(io.aitta.proto.v1.Role.ROLE_PRIMARY);
         assertThat(partition.getReplicas(1).getState().getLag()).isEqualTo(10);
         assertThat(partition.getReplicas(1).getState().getLogIndex()).isEqualTo(90);
         assertThat(partition.getReplicas(2).getState().getKnown()).isFalse();
@@ -107,27 +107,27 @@ class ReplicaServiceTest {
         nodes.replica("n002", report(Role.PRIMARY, 9, 100));
         var partition = describe().getPartition();
         assertThat(partition.getTerm()).isEqualTo(9);
-        assertThat(partition.getReplicas(0).getRole()).isEqualTo(io.aitta.proto.v1.Role.SECONDARY);
-        assertThat(partition.getReplicas(1).getRole()).isEqualTo(io.aitta.proto.v1.Role.PRIMARY);
+        assertThat(partition.getReplicas(0).getRole()).isEqualTo(io.aitta.proto.v1.Role.ROLE_SECONDARY);
+        assertThat(partition.getReplicas(1).getRole()).isEqualTo(io.aitta.proto.v1.Role.ROLE_PRIMARY);
     }
 
     @Test
     void a_partition_is_slowed_down_stuck_without_primary_or_not_known() {
         nodes.replica("n001", report(Role.PRIMARY, 7, 100, false, true));
-        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.SLOWDOWN);
+        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_SLOWDOWN);
         nodes.replicas.clear();
         nodes.replica("n001", report(Role.PRIMARY, 7, 100, true, true));
-        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.STUCK);
+        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_STUCK);
         nodes.replicas.clear();
         nodes.replica("n002", report(Role.SECONDARY, 7, 100));
-        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.NO_PRIMARY);
+        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_NO_PRIMARY);
         nodes.silent.add(N1);
         assertThat(describe().getPartition().getState())
                 .as("it may be the primary")
                 .isEqualTo(PartitionState.PARTITION_STATE_UNSPECIFIED);
         nodes.with("n001", NodeState.DOWN);
         nodes.asked.clear();
-        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.NO_PRIMARY);
+        assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_NO_PRIMARY);
         assertThat(nodes.asked).as("who is down is not waited for").doesNotContain(N1);
     }
 
@@ -136,8 +136,8 @@ class ReplicaServiceTest {
         nodes.replica("n001", report(Role.PRIMARY, 7, 100));
         var listed = done(replicas.listPartitions(live(), soon()));
         assertThat(listed.getPartitionsList()).hasSize(4);
-        assertThat(listed.getPartitions(0).getState()).isEqualTo(PartitionState.ACTIVE);
-        assertThat(listed.getPartitions(1).getState()).isEqualTo(PartitionState.NO_PRIMARY);
+        assertThat(listed.getPartitions(0).getState()).isEqualTo(PartitionState.PARTITION_STATE_ACTIVE);
+        assertThat(listed.getPartitions(1).getState()).isEqualTo(PartitionState.PARTITION_STATE_NO_PRIMARY);
         assertThat(nodes.asked).containsExactlyInAnyOrder(N1, N2, N3, N4);
     }
 
@@ -179,19 +179,19 @@ class ReplicaServiceTest {
                 Map.of(
                         N2, new Peer(new LogIndex(100), true, false, true),
                         N3, new Peer(new LogIndex(90), false, false, false)));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.LEAVING);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         assertThat(migration().getMessage()).isEqualTo("waiting for a majority");
     }
 
     @Test
     void a_move_is_told_step_by_step_as_the_group_stands() {
         begin(Optional.of(N4), Optional.of(N1), ReplicaInfo.Role.VOTER);
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.WAITING);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_WAITING);
         assertThat(migration().getMessage()).isEqualTo("the partition's primary does not answer");
 
         var three = Membership.ofVoters(N1, N2, N3);
         group(N1, three, false, null, Map.of());
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.WAITING);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_WAITING);
         assertThat(migration().getMessage()).isEmpty();
 
         group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(0), true, true, false)));
@@ -199,7 +199,7 @@ class ReplicaServiceTest {
                 "n004",
                 new ReplicaReport(FIRST, false, Role.LEARNER, Optional.of(N1), 7, 0, 0, 0, 300, 1_000, false, false));
         var copying = migration();
-        assertThat(copying.getPhase()).isEqualTo(MigrationPhase.COPYING);
+        assertThat(copying.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_COPYING);
         assertThat(copying.getPercent()).isEqualTo(27);
         assertThat(copying.getCopiedBytes()).isEqualTo(300);
         assertThat(copying.getCopyBytes()).isEqualTo(1_000);
@@ -213,23 +213,23 @@ class ReplicaServiceTest {
 
         nodes.replicas.clear();
         group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(60), true, false, false)));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.CATCHING_UP);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_CATCHING_UP);
         assertThat(migration().getPercent()).isEqualTo(60);
         assertThat(migration().getLag()).isEqualTo(40);
         group(N1, three.withLearner(N4), false, N4, Map.of(N4, new Peer(new LogIndex(99), false, false, false)));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.SLOWING_DOWN);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN);
         assertThat(migration().getMessage()).isEqualTo("node n004 does not answer");
 
         var four = Membership.ofVoters(N1, N2, N3, N4);
         group(N1, four, true, null, Map.of(N4, new Peer(new LogIndex(100), true, false, false)));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.HANDING_OVER);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_HANDING_OVER);
         assertThat(migration().getPercent()).isEqualTo(100);
         group(N4, four, false, null, Map.of());
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.LEAVING);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         group(N4, Membership.ofVoters(N2, N3, N4), false, null, Map.of());
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.LEAVING);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         evolve(new TopologyEvent.MoveCancelled(1));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.TAKING_BACK);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_TAKING_BACK);
     }
 
     @Test
@@ -239,12 +239,12 @@ class ReplicaServiceTest {
                 List.of(new MoveEnd(1, EndedMove.Outcome.FAILED, "node n004 was away for too long")), 77));
         assertThat(list(false)).isEmpty();
         assertThat(list(true)).singleElement().satisfies(ended -> {
-            assertThat(ended.getPhase()).isEqualTo(MigrationPhase.FAILED);
+            assertThat(ended.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_FAILED);
             assertThat(ended.getMessage()).isEqualTo("node n004 was away for too long");
             assertThat(ended.getEndedMillis()).isEqualTo(77);
             assertThat(ended.getLearner()).isTrue();
             assertThat(ended.getFrom()).isEmpty();
-            assertThat(ended.getCause()).isEqualTo(MoveCause.ORDERED);
+            assertThat(ended.getCause()).isEqualTo(MoveCause.MOVE_CAUSE_ORDERED);
         });
     }
 
@@ -270,7 +270,7 @@ class ReplicaServiceTest {
                 soon()));
         assertThat(moved.getEpoch()).isEqualTo(13);
         assertThat(moved.getMigration().getId()).isEqualTo(1);
-        assertThat(moved.getMigration().getPhase()).isEqualTo(MigrationPhase.WAITING);
+        assertThat(moved.getMigration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_WAITING);
         assertThat(ordered)
                 .containsExactly(new Order.MoveReplica(
                         "users", 0, Optional.of(N1), Optional.of(N4), false, OptionalLong.of(12)));
@@ -340,7 +340,7 @@ class ReplicaServiceTest {
         assertThat(dry.getMovesCount()).isBetween(9, 10);
         assertThat(dry.getMovesList()).allSatisfy(move -> {
             assertThat(move.getTo()).isEqualTo("n005");
-            assertThat(move.getCause()).isEqualTo(MoveCause.BALANCE);
+            assertThat(move.getCause()).isEqualTo(MoveCause.MOVE_CAUSE_BALANCE);
         });
     }
 

@@ -54,11 +54,11 @@ class TopologyEncoderTest {
             assertThat(partition.getPartition()).isEqualTo(7);
             assertThat(partition.getMigration()).isEqualTo(1);
             assertThat(partition.getReplicasWanted()).isEqualTo(3);
-            assertThat(partition.getReplicas(3).getRole()).isEqualTo(Role.LEARNER);
+            assertThat(partition.getReplicas(3).getRole()).isEqualTo(Role.ROLE_LEARNER);
         });
         assertThat(second.getNodesList().stream().mapToInt(Node::getLearners).sum())
                 .isEqualTo(1);
-        assertThat(second).isEqualTo(new TopologyEncoder().encode(after, node -> NodeState.NODE_UP, List.of(), "n001"));
+        assertThat(second).isEqualTo(new TopologyEncoder().encode(after, node -> NodeState.NODE_STATE_UP, List.of(), "n001"));
     }
 
     @Test
@@ -116,7 +116,7 @@ class TopologyEncoderTest {
     }
 
     private io.aitta.proto.v1.Topology encode(Topology topology) {
-        return encoder.encode(topology, node -> NodeState.NODE_UP, List.of(), "n001");
+        return encoder.encode(topology, node -> NodeState.NODE_STATE_UP, List.of(), "n001");
     }
 
     private static Move move(Topology topology) {

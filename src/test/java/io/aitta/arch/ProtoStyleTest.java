@@ -11,16 +11,20 @@ import io.aitta.proto.v1.BackupProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.OptionsProto;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The public API keeps to the style guide of Protocol Buffers, as buf checks it. */
+/** The public API keeps to the style guide of Protocol Buffers, and stays compatible. buf checks both. */
 class ProtoStyleTest {
     private static final List<FileDescriptor> API = List.of(
             KvProto.getDescriptor(),
@@ -29,27 +33,72 @@ class ProtoStyleTest {
             HttpProto.getDescriptor(),
             OptionsProto.getDescriptor());
 
-    /** The exceptions are for names of services, answers and enum values that clients already use. */
+    /** Services and answers keep the short names that the methods share. */
     private static final String RULES =
             """
-            {"version": "v2", "lint": {"use": ["STANDARD"], "except": ["SERVICE_SUFFIX", "ENUM_VALUE_PREFIX",
+            {"version": "v2", "breaking": {"use": ["FILE"]}, "lint": {"use": ["STANDARD"], "except": ["SERVICE_SUFFIX",
               "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME", "RPC_REQUEST_RESPONSE_UNIQUE"]}}
             """;
 
-    @Test
-    void bufFindsNothingWrong(@TempDir Path dir) throws Exception {
+    /**
+     * The API that clients may rely on. To include additions: {@code mvn verify -DskipITs -Dtest=ProtoStyleTest
+     * -Daitta.api.accept=true}.
+     */
+    private static final Path PROMISED = Path.of("src", "test", "resources", "promised-api.binpb");
+
+    private record Result(int status, String output) {}
+
+    @TempDir
+    Path dir;
+
+    private Path current;
+
+    @BeforeEach
+    void writeCurrentApi() throws IOException {
         assumeTrue(Programs.find("buf").isPresent(), "buf is not on the PATH (npm install --global @bufbuild/buf)");
         var files = new LinkedHashMap<String, FileDescriptor>();
         API.forEach(file -> addWithImports(file, files));
         var all = FileDescriptorSet.newBuilder();
         files.values().forEach(file -> all.addFile(file.toProto()));
-        var image = Files.write(dir.resolve("api.binpb"), all.build().toByteArray());
-        var process = new ProcessBuilder("buf", "lint", image.toString(), "--path", "aitta/v1", "--config", RULES)
-                .redirectErrorStream(true)
-                .start();
+        current = Files.write(dir.resolve("api.binpb"), all.build().toByteArray());
+    }
+
+    @Test
+    void theApiKeepsToTheStyleGuide() throws Exception {
+        var result = buf("lint", current.toString());
+        assertThat(result.status()).as(result.output()).isZero();
+    }
+
+    @Test
+    void noChangeBreaksClients() throws Exception {
+        var result = buf("breaking", current.toString(), "--against", PROMISED.toString());
+        assertThat(result.status()).as(result.output()).isZero();
+        if (Boolean.getBoolean("aitta.api.accept")) {
+            Files.copy(current, PROMISED, StandardCopyOption.REPLACE_EXISTING);
+        }
+    }
+
+    @Test
+    void aRemovedFieldWouldBeNoticed() throws Exception {
+        var broken = FileDescriptorSet.parseFrom(Files.readAllBytes(PROMISED)).toBuilder();
+        broken.getFileBuilderList().stream()
+                .flatMap(file -> file.getMessageTypeBuilderList().stream())
+                .filter(message -> message.getName().equals("GetRequest"))
+                .forEach(message -> message.removeField(0));
+        var image = Files.write(dir.resolve("broken.binpb"), broken.build().toByteArray());
+        var result = buf("breaking", image.toString(), "--against", PROMISED.toString());
+        assertThat(result.output()).contains("GetRequest", "was deleted");
+        assertThat(result.status()).isNotZero();
+    }
+
+    private static Result buf(String... words) throws Exception {
+        var command = new ArrayList<>(List.of("buf"));
+        command.addAll(List.of(words));
+        command.addAll(List.of("--path", "aitta/v1", "--config", RULES));
+        var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         var output = new String(process.getInputStream().readAllBytes());
         assertThat(process.waitFor(30, TimeUnit.SECONDS)).isTrue();
-        assertThat(process.exitValue()).as(output).isZero();
+        return new Result(process.exitValue(), output);
     }
 
     private static void addWithImports(FileDescriptor file, Map<String, FileDescriptor> files) {

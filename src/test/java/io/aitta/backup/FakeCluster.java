@@ -100,7 +100,12 @@ final class FakeCluster implements BackupSource, RestoreTarget {
         partition.rows.put(key, new Held(value, expiresAtMillis));
         log(
                 partition,
-                expiring(Event.newBuilder().setKind(Event.Kind.SET).setKey(key).setValue(value), expiresAtMillis));
+                expiring(
+                        Event.newBuilder()
+                                .setKind(Event.Kind.KIND_SET)
+                                .setKey(key)
+                                .setValue(value),
+                        expiresAtMillis));
     }
 
     void put(String table, String key, String value) {
@@ -110,7 +115,7 @@ final class FakeCluster implements BackupSource, RestoreTarget {
     synchronized void remove(String table, ByteString key) {
         var partition = of(table, key);
         partition.rows.remove(key);
-        log(partition, Event.newBuilder().setKind(Event.Kind.DELETE).setKey(key));
+        log(partition, Event.newBuilder().setKind(Event.Kind.KIND_DELETE).setKey(key));
     }
 
     synchronized void expire(String table, ByteString key, long expiresAtMillis) {
@@ -122,7 +127,7 @@ final class FakeCluster implements BackupSource, RestoreTarget {
                     partition,
                     expiring(
                             Event.newBuilder()
-                                    .setKind(Event.Kind.EXPIRY_CHANGED)
+                                    .setKind(Event.Kind.KIND_EXPIRY_CHANGED)
                                     .setKey(key),
                             expiresAtMillis));
         }
@@ -136,7 +141,7 @@ final class FakeCluster implements BackupSource, RestoreTarget {
             log(
                     partition,
                     Event.newBuilder()
-                            .setKind(Event.Kind.RANGE_DELETED)
+                            .setKind(Event.Kind.KIND_RANGE_DELETED)
                             .setKey(from)
                             .setTo(to));
         }
@@ -189,7 +194,7 @@ final class FakeCluster implements BackupSource, RestoreTarget {
         if (whole) {
             partition.rows.forEach((key, held) -> events.add(expiring(
                             Event.newBuilder()
-                                    .setKind(Event.Kind.SET)
+                                    .setKind(Event.Kind.KIND_SET)
                                     .setKey(key)
                                     .setValue(held.value()),
                             held.expiresAtMillis())

@@ -3,6 +3,7 @@ package io.aitta.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.core.ApiEnums;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
@@ -42,7 +43,7 @@ class ReplayedRowsTest {
     void fieldsComeBeforeTheirKeyAndOnlyThoseThatWereLeft() throws Exception {
         rows.changeFields(fields("h", "a", "1", "b", "2"));
         rows.changeFields(fields("h", "a", null, "c", "3"));
-        rows.set(event(Event.Kind.SET, "k").setValue(bytes("v")).build());
+        rows.set(event(Event.Kind.KIND_SET, "k").setValue(bytes("v")).build());
         assertThat(told()).containsExactly("h.b=2", "h.c=3", "EXPIRY_CHANGED h", "SET k");
     }
 
@@ -52,7 +53,7 @@ class ReplayedRowsTest {
             rows.changeFields(fields(key, "f", "1"));
         }
         rows.remove(bytes("a"));
-        rows.set(event(Event.Kind.SET, "b").build());
+        rows.set(event(Event.Kind.KIND_SET, "b").build());
         rows.removeRange(new KeySpan(bytes("c"), bytes("d")));
         assertThat(told()).containsExactly("d.f=1", "SET b", "EXPIRY_CHANGED d");
         rows.removeRange(KeySpan.ALL);
@@ -62,7 +63,7 @@ class ReplayedRowsTest {
     @Test
     void aRestoredHashGetsItsTimeToLiveWhenItHasItsFields() throws Exception {
         rows.changeFields(fields("h", "a", "1"));
-        assertThat(rows.expire(event(Event.Kind.EXPIRY_CHANGED, "h")
+        assertThat(rows.expire(event(Event.Kind.KIND_EXPIRY_CHANGED, "h")
                         .setExpiresAtMillis(5_000)
                         .build()))
                 .isTrue();
@@ -79,12 +80,12 @@ class ReplayedRowsTest {
         var told = new ArrayList<String>();
         rows.forEach(row -> {
             var key = row.getKey().toStringUtf8();
-            if (row.getKind() == Event.Kind.FIELDS_CHANGED) {
+            if (row.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
                 row.getFieldsList()
                         .forEach(field -> told.add(key + "." + field.getName().toStringUtf8() + "="
                                 + field.getValue().toStringUtf8()));
             } else {
-                told.add(row.getKind() + " " + key);
+                told.add(ApiEnums.shortName(row.getKind()) + " " + key);
             }
         });
         return told;
@@ -92,7 +93,7 @@ class ReplayedRowsTest {
 
     /** @param fields names, each followed by its value; a null value removes the field */
     private static Event fields(String key, String... fields) {
-        var event = event(Event.Kind.FIELDS_CHANGED, key);
+        var event = event(Event.Kind.KIND_FIELDS_CHANGED, key);
         for (int i = 0; i < fields.length; i += 2) {
             var field = HashField.newBuilder().setName(bytes(fields[i]));
             event.addFields(fields[i + 1] == null ? field : field.setValue(bytes(fields[i + 1])));

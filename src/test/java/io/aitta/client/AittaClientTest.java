@@ -328,7 +328,7 @@ class AittaClientTest {
     @Test
     void onlyKeysThatCouldNotBeReadAreAskedForAgain() {
         table.set(utf8("b"), utf8("2")).await();
-        cluster.failKeyOnce("b", KeyError.Kind.UNAVAILABLE, "NO_PRIMARY");
+        cluster.failKeyOnce("b", KeyError.Kind.KIND_UNAVAILABLE, "NO_PRIMARY");
         var reads = table.multiGet(List.of(utf8("a"), utf8("b"))).await();
         assertThat(reads.get(1)).isEqualTo(new ReadOutcome.Found(new VersionedValue(utf8("2"), 1)));
         var requests = cluster.received(MultiGetRequest.class);
@@ -337,7 +337,7 @@ class AittaClientTest {
 
     @Test
     void anEntryThatIsRefusedDoesNotKeepTheOthersFromBeingWritten() {
-        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "VALUE_TOO_LARGE");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_REFUSED, "VALUE_TOO_LARGE");
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")), Map.entry(utf8("b"), utf8("2"))))
                 .await();
         assertThat(writes.get(0)).isInstanceOfSatisfying(WriteOutcome.Failed.class, failed -> assertThat(failed.error())
@@ -348,7 +348,7 @@ class AittaClientTest {
 
     @Test
     void aRetryOfManyWritesSendsTheSameUnderTheSameSequenceAndWhatWasDoneStaysDone() {
-        cluster.failKeyOnce("a", KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")), Map.entry(utf8("b"), utf8("2"))))
                 .await();
         assertThat(writes).allMatch(WriteOutcome.Written.class::isInstance);
@@ -363,8 +363,8 @@ class AittaClientTest {
 
     @Test
     void entriesWhoseSessionIsForgottenAreSentAloneInANewOne() {
-        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
-        cluster.failKeyOnce("c", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED");
+        cluster.failKeyOnce("c", KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED");
         var entries = Stream.of("a", "b", "c")
                 .map(key -> Map.entry(utf8(key), utf8("1")))
                 .toList();
@@ -380,8 +380,8 @@ class AittaClientTest {
 
     @Test
     void anEntryInDoubtIsNotMovedToANewSession() {
-        cluster.failKeyOnce("a", KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
-        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED");
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")))).await();
         assertThat(((WriteOutcome.Failed) writes.get(0)).error()).isInstanceOf(OutcomeUnknown.class);
         assertThat(cluster.received(MultiSetRequest.class)).hasSize(2);
@@ -425,9 +425,9 @@ class AittaClientTest {
 
     @Test
     void anEntryInDoubtStaysInDoubtWhenLaterTriesAreRefused() {
-        cluster.failKeyOnce("a", KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
         for (int i = 0; i < 50; i++) {
-            cluster.failKeyOnce("a", KeyError.Kind.UNAVAILABLE, "NO_QUORUM");
+            cluster.failKeyOnce("a", KeyError.Kind.KIND_UNAVAILABLE, "NO_QUORUM");
         }
         var hasty = client.table("default").withDeadline(SHORT);
         var writes = hasty.multiSet(List.of(Map.entry(utf8("a"), utf8("1")))).await();

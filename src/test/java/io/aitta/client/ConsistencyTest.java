@@ -124,7 +124,8 @@ class ConsistencyTest {
                         .setName("t")
                         .setPartitions(4)
                         .setReplicas(3)
-                        .setOptions(TableOptions.newBuilder().setDefaultReadConsistency(ReadConsistency.SESSION))
+                        .setOptions(TableOptions.newBuilder()
+                                .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION))
                         .build());
         var t = client.table("t");
         t.set(KEY, utf8("1")).await();

@@ -353,7 +353,7 @@ public final class FakeCluster implements AutoCloseable {
                 .setHttpEndpoint("127.0.0.1:7402")
                 .setZone("zone" + i)
                 .setWeight(100)
-                .setState(up ? NodeState.NODE_UP : NodeState.NODE_UNREACHABLE)
+                .setState(up ? NodeState.NODE_STATE_UP : NodeState.NODE_STATE_UNREACHABLE)
                 .setPrimaries(2)
                 .setSecondaries(4)
                 .build();
@@ -369,7 +369,7 @@ public final class FakeCluster implements AutoCloseable {
             for (int r = 0; r < table.getReplicas(); r++) {
                 partition.addReplicas(Replica.newBuilder()
                         .setNode("n" + (primaryOf(p + r) + 1))
-                        .setRole(r == 0 ? Role.PRIMARY : Role.SECONDARY));
+                        .setRole(r == 0 ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY));
             }
             partitions.add(partition.build());
         }

@@ -64,7 +64,7 @@ final class FakeFeed {
 
     synchronized void add(ByteString key, ByteString value) {
         log.add(Event.newBuilder()
-                .setKind(Event.Kind.SET)
+                .setKind(Event.Kind.KIND_SET)
                 .setKey(key)
                 .setValue(value)
                 .setIndex(log.size() + 1)

@@ -66,8 +66,8 @@ abstract class FakeOrders extends AdminGrpc.AdminImplBase {
                 .setId(7)
                 .setTable(table)
                 .setPartition(partition)
-                .setCause(MoveCause.ORDERED)
-                .setPhase(MigrationPhase.WAITING);
+                .setCause(MoveCause.MOVE_CAUSE_ORDERED)
+                .setPhase(MigrationPhase.MIGRATION_PHASE_WAITING);
     }
 
     private void move(Message request, StreamObserver<MigrateResponse> observer, Migration.Builder migration) {
@@ -208,7 +208,7 @@ abstract class FakeOrders extends AdminGrpc.AdminImplBase {
     @Override
     public void checkCluster(CheckClusterRequest q, StreamObserver<CheckClusterResponse> observer) {
         answer(q, observer, epoch -> CheckClusterResponse.newBuilder()
-                .setVerdict(CheckVerdict.VERDICT_HEALTHY)
+                .setVerdict(CheckVerdict.CHECK_VERDICT_HEALTHY)
                 .setEpoch(epoch)
                 .build());
     }
@@ -216,7 +216,7 @@ abstract class FakeOrders extends AdminGrpc.AdminImplBase {
     @Override
     public void compareReplicas(CompareReplicasRequest q, StreamObserver<CompareReplicasResponse> observer) {
         answer(q, observer, epoch -> CompareReplicasResponse.newBuilder()
-                .setResult(ComparisonResult.REPLICAS_EQUAL)
+                .setResult(ComparisonResult.COMPARISON_RESULT_EQUAL)
                 .build());
     }
 }

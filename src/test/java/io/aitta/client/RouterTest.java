@@ -93,7 +93,7 @@ class RouterTest {
     @Test
     void aNodeThatIsBeingDrainedServesAsBefore() {
         var topology = topology(2).toBuilder();
-        topology.getNodesBuilder(1).setState(NodeState.NODE_DRAINING);
+        topology.getNodesBuilder(1).setState(NodeState.NODE_STATE_DRAINING);
         router.learn(topology.build());
         assertThat(picks(router, Preference.NEAREST, Set.of()).keySet())
                 .containsExactlyInAnyOrder(node(1), node(2), node(3));
@@ -152,7 +152,7 @@ class RouterTest {
     @Test
     void nodesThatAreDownAreNotAskedUnlessTheyWereGiven() {
         var topology = topology(2).toBuilder();
-        topology.getNodesBuilder(1).setState(NodeState.NODE_DOWN);
+        topology.getNodesBuilder(1).setState(NodeState.NODE_STATE_DOWN);
         router.learn(topology.build());
         assertThat(picks(router, Preference.NEAREST, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(3));
         assertThat(router.hasMoreThan(Set.of(node(1), node(3), node(4), node(5))))
@@ -181,15 +181,15 @@ class RouterTest {
                     .setId("n" + n)
                     .setGrpcEndpoint("n" + n + ":1")
                     .setZone("z" + n)
-                    .setState(NodeState.NODE_UP));
+                    .setState(NodeState.NODE_STATE_UP));
         }
         topology.addTables(Table.newBuilder().setName("t").setPartitions(1));
         topology.addPartitions(Partition.newBuilder()
                 .setTable("t")
-                .addReplicas(replica(1, Role.PRIMARY))
-                .addReplicas(replica(2, Role.SECONDARY))
-                .addReplicas(replica(3, Role.SECONDARY))
-                .addReplicas(replica(4, Role.LEARNER)));
+                .addReplicas(replica(1, Role.ROLE_PRIMARY))
+                .addReplicas(replica(2, Role.ROLE_SECONDARY))
+                .addReplicas(replica(3, Role.ROLE_SECONDARY))
+                .addReplicas(replica(4, Role.ROLE_LEARNER)));
         return topology.build();
     }
 

@@ -188,7 +188,8 @@ class TableOperationsTest {
                 .await();
         var sent = cluster.received(IncrementRequest.class);
         assertThat(sent).hasSize(2).allSatisfy(request -> {
-            assertThat(request.header().getAcknowledgement()).isEqualTo(io.aitta.proto.v1.Acknowledgement.FAST);
+            assertThat(request.header().getAcknowledgement())
+                    .isEqualTo(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
             assertThat(request.session().getSequence()).isEqualTo(1);
         });
         assertThat(table.get(KEY).await().orElseThrow().utf8()).isEqualTo("1");
@@ -257,7 +258,7 @@ class TableOperationsTest {
     @Test
     void aRemovalThatIsRefusedDoesNotHideTheOthers() {
         table.set(utf8("b"), utf8("2")).await();
-        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "KEY_TOO_LARGE");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_REFUSED, "KEY_TOO_LARGE");
         var outcomes = table.multiDelete(List.of(KEY, utf8("b"))).await();
         assertThat(((DeleteOutcome.Failed) outcomes.get(0)).error()).isInstanceOf(Refused.class);
         assertThat(outcomes.get(1)).isEqualTo(new DeleteOutcome.Deleted(true));

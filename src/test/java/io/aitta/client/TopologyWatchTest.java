@@ -56,7 +56,7 @@ class TopologyWatchTest {
                                                 .setTerm(random.nextInt(5))
                                                 .addReplicas(Replica.newBuilder()
                                                         .setNode(node())
-                                                        .setRole(Role.LEARNER))
+                                                        .setRole(Role.ROLE_LEARNER))
                                                 .build()));
                 }
             }

@@ -55,8 +55,8 @@ public final class FakeTopology implements TopologySource {
                     .setTable(table)
                     .setPartition(i)
                     .setTerm(1)
-                    .addReplicas(Replica.newBuilder().setNode("n2").setRole(Role.SECONDARY))
-                    .addReplicas(Replica.newBuilder().setNode("n1").setRole(Role.PRIMARY)));
+                    .addReplicas(Replica.newBuilder().setNode("n2").setRole(Role.ROLE_SECONDARY))
+                    .addReplicas(Replica.newBuilder().setNode("n1").setRole(Role.ROLE_PRIMARY)));
         }
         return topology.build();
     }

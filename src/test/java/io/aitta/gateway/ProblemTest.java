@@ -16,6 +16,6 @@ class ProblemTest {
     @Test
     void afterAnUnexpectedFailureNobodySaysThatAKeyWasNotWritten() {
         var error = Problem.of(new IllegalStateException("unexpected")).toKeyError();
-        assertThat(error.getKind()).isEqualTo(KeyError.Kind.OUTCOME_UNKNOWN);
+        assertThat(error.getKind()).isEqualTo(KeyError.Kind.KIND_OUTCOME_UNKNOWN);
     }
 }

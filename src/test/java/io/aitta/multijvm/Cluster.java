@@ -199,7 +199,7 @@ final class Cluster implements AutoCloseable {
 
     private static Optional<String> primaryOf(Partition partition) {
         return partition.getReplicasList().stream()
-                .filter(replica -> replica.getRole() == Role.PRIMARY)
+                .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
                 .map(Replica::getNode)
                 .findFirst();
     }
@@ -315,7 +315,7 @@ final class Cluster implements AutoCloseable {
 
     private boolean allUp(Topology topology) {
         return topology.getNodesList().stream()
-                        .filter(node -> node.getState() == NodeState.NODE_UP)
+                        .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
                         .count()
                 == nodes.size();
     }

@@ -125,7 +125,7 @@ class DashboardIT {
     /** Partitions with the nodes of their primaries, such as "default/3 n1". */
     private Set<String> shownPrimaries() {
         return new HashSet<>(DevTools.JSON.convertValue(
-                page.evaluate("all('#cluster-map .cell[data-role=\"PRIMARY\"]').map((cell) =>"
+                page.evaluate("all('#cluster-map .cell[data-role=\"ROLE_PRIMARY\"]').map((cell) =>"
                         + " `${cell.dataset.subject.split(' ')[1]} ${cell.closest('.node').dataset.node}`)"),
                 new TypeReference<List<String>>() {}));
     }
@@ -133,7 +133,7 @@ class DashboardIT {
     private Set<String> primaries() {
         return cluster.topology().getPartitionsList().stream()
                 .flatMap(partition -> partition.getReplicasList().stream()
-                        .filter(replica -> replica.getRole() == Role.PRIMARY)
+                        .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
                         .map(replica ->
                                 partition.getTable() + "/" + partition.getPartition() + " " + replica.getNode()))
                 .collect(Collectors.toSet());
@@ -322,7 +322,7 @@ class DashboardIT {
     void aNodeThatWasRemovedIsListedAndNoTrouble() throws IOException {
         var nodes = (ObjectNode) DevTools.JSON.readTree(
                 URI.create(pageOf(cluster.node(1)) + "aitta/v1/nodes").toURL());
-        nodes.withArray("/nodes").addObject().put("id", "n4").put("state", "NODE_REMOVED");
+        nodes.withArray("/nodes").addObject().put("id", "n4").put("state", "NODE_STATE_REMOVED");
         page.answer("/nodes", new Page.Instead(200, nodes.toString()));
         open();
         page.await("all('#nodes-table tbody tr').length === 4");

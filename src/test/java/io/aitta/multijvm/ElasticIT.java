@@ -109,7 +109,7 @@ class ElasticIT {
                     .toList();
             var partition = partitions.get(i % partitions.size());
             var target = partition.getReplicasList().stream()
-                    .filter(replica -> replica.getRole() == Role.SECONDARY)
+                    .filter(replica -> replica.getRole() == Role.ROLE_SECONDARY)
                     .map(Replica::getNode)
                     .skip(stage.random().nextInt(2))
                     .findFirst()

@@ -116,8 +116,8 @@ class ExamplesIT {
                 "transaction: " + yes + ", " + transferred,
                 "scan: {bank}:alice = 70",
                 "scan: {bank}:bob = 30",
-                "watch: SET greeting moi",
-                "watch: DELETE greeting",
+                "watch: KIND_SET greeting moi",
+                "watch: KIND_DELETE greeting",
                 "pipeline: 1000 sets");
     }
 

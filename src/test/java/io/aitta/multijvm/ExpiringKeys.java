@@ -102,7 +102,7 @@ final class ExpiringKeys implements AutoCloseable {
                 .multiGet(MultiGetRequest.newBuilder()
                         .setTable(table)
                         .addAllKeys(keys)
-                        .setConsistency(ReadConsistency.EVENTUAL)
+                        .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                         .build())
                 .getReadsList()
                 .stream()

@@ -107,7 +107,7 @@ class FullDiskIT {
                                     .checkCluster(CheckClusterRequest.getDefaultInstance())
                                     .getFindingsList()
                                     .stream()
-                                    .allMatch(finding -> finding.getKind() == CheckKind.CHECK_DISK));
+                                    .allMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_DISK));
         }
     }
 

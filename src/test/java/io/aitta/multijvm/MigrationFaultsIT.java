@@ -48,11 +48,11 @@ class MigrationFaultsIT {
     private record Fault(MigrationPhase step, Victim victim) {}
 
     private static final List<MigrationPhase> STEPS = List.of(
-            MigrationPhase.WAITING,
-            MigrationPhase.COPYING,
-            MigrationPhase.CATCHING_UP,
-            MigrationPhase.HANDING_OVER,
-            MigrationPhase.LEAVING);
+            MigrationPhase.MIGRATION_PHASE_WAITING,
+            MigrationPhase.MIGRATION_PHASE_COPYING,
+            MigrationPhase.MIGRATION_PHASE_CATCHING_UP,
+            MigrationPhase.MIGRATION_PHASE_HANDING_OVER,
+            MigrationPhase.MIGRATION_PHASE_LEAVING);
 
     @RegisterExtension
     final Stage stage = new Stage();
@@ -136,14 +136,15 @@ class MigrationFaultsIT {
                 .orElseThrow();
         // A move has the step HANDING_OVER only if it moves the primary.
         var source = cluster.node(
-                fault.step() == MigrationPhase.HANDING_OVER || stage.random().nextBoolean()
-                        ? nodeOf(partition, Role.PRIMARY)
-                        : nodeOf(partition, Role.SECONDARY));
+                fault.step() == MigrationPhase.MIGRATION_PHASE_HANDING_OVER
+                                || stage.random().nextBoolean()
+                        ? nodeOf(partition, Role.ROLE_PRIMARY)
+                        : nodeOf(partition, Role.ROLE_SECONDARY));
         var id = orders.migrate(TABLE, partition.getPartition(), source.id, target.id)
                 .getId();
-        if (fault.step() == MigrationPhase.CATCHING_UP) {
+        if (fault.step() == MigrationPhase.MIGRATION_PHASE_CATCHING_UP) {
             // Wait for the copy first, because just before it the move looks as if it were catching up.
-            awaitStep(orders, id, MigrationPhase.COPYING);
+            awaitStep(orders, id, MigrationPhase.MIGRATION_PHASE_COPYING);
         }
         var met = awaitStep(orders, id, fault.step());
         if (met == fault.step()) {
@@ -171,10 +172,10 @@ class MigrationFaultsIT {
         var now = nodesOf(partitionNow(cluster, partition));
         stage.say("move %d: %s, now on %s", id, outcome, now);
         assertThat(now).hasSize(3);
-        if (outcome == MigrationPhase.DONE) {
+        if (outcome == MigrationPhase.MIGRATION_PHASE_DONE) {
             assertThat(now).contains(target.id).doesNotContain(source.id);
         } else {
-            assertThat(outcome).isIn(MigrationPhase.FAILED, MigrationPhase.CANCELLED);
+            assertThat(outcome).isIn(MigrationPhase.MIGRATION_PHASE_FAILED, MigrationPhase.MIGRATION_PHASE_CANCELLED);
             assertThat(now).isEqualTo(holders);
         }
     }
@@ -182,11 +183,15 @@ class MigrationFaultsIT {
     /** Waits for a phase of a move, and returns it, or a later phase if the wanted one was too short to be seen. */
     private static MigrationPhase awaitStep(Orders orders, long id, MigrationPhase wanted) {
         var met = new ArrayList<MigrationPhase>();
-        var over = EnumSet.of(MigrationPhase.DONE, MigrationPhase.FAILED, MigrationPhase.CANCELLED);
+        var over = EnumSet.of(
+                MigrationPhase.MIGRATION_PHASE_DONE,
+                MigrationPhase.MIGRATION_PHASE_FAILED,
+                MigrationPhase.MIGRATION_PHASE_CANCELLED);
         // Until it is known that the move needs a copy, it looks as if it were catching up.
-        var later = wanted == MigrationPhase.COPYING ? MigrationPhase.SLOWING_DOWN : wanted;
+        var later =
+                wanted == MigrationPhase.MIGRATION_PHASE_COPYING ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN : wanted;
         Await.until(() -> "move " + id + " comes to " + wanted + "; now " + met, SOON, () -> {
-            var phase = orders.migration(id).map(Migration::getPhase).orElse(MigrationPhase.WAITING);
+            var phase = orders.migration(id).map(Migration::getPhase).orElse(MigrationPhase.MIGRATION_PHASE_WAITING);
             met.clear();
             met.add(phase);
             return phase == wanted || phase.getNumber() >= later.getNumber() || over.contains(phase);

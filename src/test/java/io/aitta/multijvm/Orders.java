@@ -163,7 +163,7 @@ final class Orders {
                     .forEach(open::add);
             topology.getPartitionsList().stream()
                     .filter(one ->
-                            one.getReplicasList().stream().noneMatch(replica -> replica.getRole() == Role.PRIMARY))
+                            one.getReplicasList().stream().noneMatch(replica -> replica.getRole() == Role.ROLE_PRIMARY))
                     .map(one -> one.getTable() + "/" + one.getPartition() + " has no primary")
                     .forEach(open::add);
             return open;
@@ -174,7 +174,7 @@ final class Orders {
 
     private static long voters(Partition partition) {
         return partition.getReplicasList().stream()
-                .filter(replica -> replica.getRole() != Role.LEARNER)
+                .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)
                 .count();
     }
 

@@ -70,6 +70,6 @@ class PausedNodeIT {
 
     private static boolean isDown(Topology topology, NodeProcess wanted) {
         return topology.getNodesList().stream()
-                .anyMatch(node -> node.getId().equals(wanted.id) && node.getState() == NodeState.NODE_DOWN);
+                .anyMatch(node -> node.getId().equals(wanted.id) && node.getState() == NodeState.NODE_STATE_DOWN);
     }
 }

@@ -64,7 +64,7 @@ class PreviousReleaseIT {
         Await.until(
                 () -> "the move has ended: " + orders.migration(move), Duration.ofSeconds(60), () -> orders.migration(
                                 move)
-                        .filter(one -> one.getPhase() == MigrationPhase.DONE)
+                        .filter(one -> one.getPhase() == MigrationPhase.MIGRATION_PHASE_DONE)
                         .isPresent());
         orders.awaitSettled();
         stage.say("a replica was moved to %s", free);

@@ -175,7 +175,7 @@ class RecoverIT {
         Await.until("the orchestrator knows that two nodes are away", LIMIT, () -> cluster.topologyOf(
                         cluster.orchestrator())
                 .filter(seen -> seen.getNodesList().stream()
-                        .filter(node -> node.getState() != NodeState.NODE_UP)
+                        .filter(node -> node.getState() != NodeState.NODE_STATE_UP)
                         .map(node -> node.getId())
                         .toList()
                         .containsAll(List.of(cast.back.id, cast.gone.id)))
@@ -220,7 +220,7 @@ class RecoverIT {
     /** The nodes that have a replica, the node of the primary first. */
     private static List<String> nodesOf(Partition partition) {
         return partition.getReplicasList().stream()
-                .sorted((a, b) -> Boolean.compare(b.getRole() == Role.PRIMARY, a.getRole() == Role.PRIMARY))
+                .sorted((a, b) -> Boolean.compare(b.getRole() == Role.ROLE_PRIMARY, a.getRole() == Role.ROLE_PRIMARY))
                 .map(Replica::getNode)
                 .toList();
     }

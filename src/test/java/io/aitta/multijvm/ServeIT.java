@@ -271,7 +271,7 @@ class ServeIT {
 
     private static boolean isUp(Topology topology, String node) {
         return topology.getNodesList().stream()
-                .anyMatch(one -> one.getId().equals(node) && one.getState() == NodeState.NODE_UP);
+                .anyMatch(one -> one.getId().equals(node) && one.getState() == NodeState.NODE_STATE_UP);
     }
 
     // ---- it stops ------------------------------------------------------------------------------------------------
@@ -306,8 +306,8 @@ class ServeIT {
     private static long primariesOn(Topology topology, NodeProcess node) {
         return topology.getPartitionsList().stream()
                 .flatMap(partition -> partition.getReplicasList().stream())
-                .filter(replica ->
-                        replica.getRole() == Role.PRIMARY && replica.getNode().equals(node.id))
+                .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY
+                        && replica.getNode().equals(node.id))
                 .count();
     }
 

@@ -146,7 +146,7 @@ class SplitNetworkIT {
             var get = GetRequest.newBuilder()
                     .setTable("default")
                     .setKey(Load.bytes("minority-" + i))
-                    .setConsistency(ReadConsistency.EVENTUAL)
+                    .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                     .build();
             var answer = kv.withDeadlineAfter(20, TimeUnit.SECONDS).get(get);
             assertThat(answer.getFound()).as("a write that was refused").isFalse();

@@ -63,7 +63,7 @@ final class StaleReader {
                     stub.get(GetRequest.newBuilder()
                             .setTable(table)
                             .setKey(Load.bytes(prefix + i))
-                            .setConsistency(ReadConsistency.STRONG)
+                            .setConsistency(ReadConsistency.READ_CONSISTENCY_STRONG)
                             .build()));
         }
         return new Answers(answers);

@@ -465,8 +465,8 @@ class RedisServerTest {
                 .getReplicasBuilderList()
                 .forEach(replica -> replica.setRole(
                         replica.getNode().equals(primary)
-                                ? io.aitta.proto.v1.Role.PRIMARY
-                                : io.aitta.proto.v1.Role.SECONDARY)));
+                                ? io.aitta.proto.v1.Role.ROLE_PRIMARY
+                                : io.aitta.proto.v1.Role.ROLE_SECONDARY)));
         return changed.build();
     }
 

@@ -63,9 +63,9 @@ class MoveFaultsSimulationTest {
         Set<EndedMove.Outcome> outcomes() {
             boolean isHopeless = victim == Victim.TARGET && away == Away.LONGER_THAN_A_MOVE_WAITS;
             return switch (step) {
-                case TAKING_BACK -> EnumSet.of(EndedMove.Outcome.CANCELLED, EndedMove.Outcome.FAILED);
+                case MIGRATION_PHASE_TAKING_BACK -> EnumSet.of(EndedMove.Outcome.CANCELLED, EndedMove.Outcome.FAILED);
                 // The removal of the old replica may be ordered before anybody notices that the new one is away.
-                case HANDING_OVER, LEAVING ->
+                case MIGRATION_PHASE_HANDING_OVER, MIGRATION_PHASE_LEAVING ->
                     isHopeless
                             ? EnumSet.of(EndedMove.Outcome.DONE, EndedMove.Outcome.FAILED)
                             : EnumSet.of(EndedMove.Outcome.DONE);
@@ -79,13 +79,20 @@ class MoveFaultsSimulationTest {
     @EnumSource(
             value = MigrationPhase.class,
             mode = EnumSource.Mode.EXCLUDE,
-            names = {"MIGRATION_PHASE_UNSPECIFIED", "UNRECOGNIZED", "SLOWING_DOWN", "DONE", "CANCELLED", "FAILED"})
+            names = {
+                "MIGRATION_PHASE_UNSPECIFIED",
+                "UNRECOGNIZED",
+                "MIGRATION_PHASE_SLOWING_DOWN",
+                "MIGRATION_PHASE_DONE",
+                "MIGRATION_PHASE_CANCELLED",
+                "MIGRATION_PHASE_FAILED"
+            })
     void whoeverCrashesAtThisStepTheMoveIsFinishedOrTakenBackAndNothingIsLeftOfIt(MigrationPhase step) {
         var outcomes = new EnumMap<EndedMove.Outcome, Integer>(EndedMove.Outcome.class);
         for (Victim victim : Victim.values()) {
             for (Source source : Source.values()) {
                 // Only a primary hands over.
-                if (step != MigrationPhase.HANDING_OVER || source == Source.PRIMARY) {
+                if (step != MigrationPhase.MIGRATION_PHASE_HANDING_OVER || source == Source.PRIMARY) {
                     for (Away away : Away.values()) {
                         for (long seed = 1; seed <= SEEDS; seed++) {
                             outcomes.merge(outcomeOf(new Fault(step, victim, source, away, seed)), 1, Integer::sum);
@@ -125,11 +132,13 @@ class MoveFaultsSimulationTest {
                     .isPresent());
             var before = holders();
             begin();
-            if (fault.step == MigrationPhase.CATCHING_UP || fault.step == MigrationPhase.TAKING_BACK) {
+            if (fault.step == MigrationPhase.MIGRATION_PHASE_CATCHING_UP
+                    || fault.step == MigrationPhase.MIGRATION_PHASE_TAKING_BACK) {
                 // Until the primary knows that the target needs a copy, the target seems to be catching up.
-                world.runUntil("the copy begins", () -> step().equals(Optional.of(MigrationPhase.COPYING)));
+                world.runUntil(
+                        "the copy begins", () -> step().equals(Optional.of(MigrationPhase.MIGRATION_PHASE_COPYING)));
             }
-            if (fault.step == MigrationPhase.TAKING_BACK) {
+            if (fault.step == MigrationPhase.MIGRATION_PHASE_TAKING_BACK) {
                 world.submit(new TopologyCommand.GiveUpMove(id));
             }
             world.runUntil(
@@ -195,22 +204,22 @@ class MoveFaultsSimulationTest {
             if (move.isEmpty()) {
                 return Optional.empty();
             } else if (move.get().cancelling()) {
-                return Optional.of(MigrationPhase.TAKING_BACK);
+                return Optional.of(MigrationPhase.MIGRATION_PHASE_TAKING_BACK);
             }
             Membership members = world.groupOf(partition().id()).membership();
             Optional<SimMember> primary = primary();
             if (!members.contains(target)) {
-                return Optional.of(MigrationPhase.WAITING);
+                return Optional.of(MigrationPhase.MIGRATION_PHASE_WAITING);
             } else if (members.isLearner(target)) {
                 return Optional.of(
                         primary.filter(member -> member.givesCopyTo(target)).isPresent()
-                                ? MigrationPhase.COPYING
-                                : MigrationPhase.CATCHING_UP);
+                                ? MigrationPhase.MIGRATION_PHASE_COPYING
+                                : MigrationPhase.MIGRATION_PHASE_CATCHING_UP);
             }
             return Optional.of(
                     primary.filter(member -> member.id().equals(source)).isPresent()
-                            ? MigrationPhase.HANDING_OVER
-                            : MigrationPhase.LEAVING);
+                            ? MigrationPhase.MIGRATION_PHASE_HANDING_OVER
+                            : MigrationPhase.MIGRATION_PHASE_LEAVING);
         }
 
         private PartitionInfo partition() {

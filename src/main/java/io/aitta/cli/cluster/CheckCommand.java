@@ -75,7 +75,7 @@ final class CheckCommand extends CliCommand {
         } else if (deep) {
             printText(deepText(compared));
         }
-        boolean isHealthy = check.getVerdict() == CheckVerdict.VERDICT_HEALTHY
+        boolean isHealthy = check.getVerdict() == CheckVerdict.CHECK_VERDICT_HEALTHY
                 && compared.stream().allMatch(Compared::isEqual);
         return isHealthy ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
     }
@@ -83,7 +83,7 @@ final class CheckCommand extends CliCommand {
     /** The result of comparing the replicas of one partition. */
     record Compared(String table, int partition, CompareReplicasResponse answer) {
         boolean isEqual() {
-            return answer.getResult() == ComparisonResult.REPLICAS_EQUAL;
+            return answer.getResult() == ComparisonResult.COMPARISON_RESULT_EQUAL;
         }
     }
 
@@ -120,7 +120,7 @@ final class CheckCommand extends CliCommand {
         do {
             answer = admin().compareReplicas(request.build());
             request.setComparison(answer.getComparison());
-        } while (answer.getResult() == ComparisonResult.COMPARING);
+        } while (answer.getResult() == ComparisonResult.COMPARISON_RESULT_COMPARING);
         return answer;
     }
 
@@ -165,21 +165,21 @@ final class CheckCommand extends CliCommand {
     }
 
     private static String severity(CheckFinding finding) {
-        return finding.getSeverity() == CheckVerdict.VERDICT_HEALTHY ? "note" : word(finding.getSeverity());
+        return finding.getSeverity() == CheckVerdict.CHECK_VERDICT_HEALTHY ? "note" : word(finding.getSeverity());
     }
 
     // ---- replicas compared --------------------------------------------------------------------------------------
 
     private static String deepText(List<Compared> compared) {
         var text = new StringBuilder("compared the replicas of " + compared.size() + " partitions: "
-                + with(compared, ComparisonResult.REPLICAS_EQUAL) + " equal, "
-                + with(compared, ComparisonResult.REPLICAS_DIFFER) + " different, "
-                + with(compared, ComparisonResult.NOT_COMPARED) + " not compared\n");
+                + with(compared, ComparisonResult.COMPARISON_RESULT_EQUAL) + " equal, "
+                + with(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT) + " different, "
+                + with(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED) + " not compared\n");
         for (Compared one : compared) {
             for (ReplicaDigest replica : one.answer().getReplicasList()) {
-                if (replica.getResult() != ComparisonResult.REPLICAS_EQUAL) {
+                if (replica.getResult() != ComparisonResult.COMPARISON_RESULT_EQUAL) {
                     text.append(one.table() + "/" + one.partition() + " on node " + replica.getNode()
-                            + (replica.getResult() == ComparisonResult.REPLICAS_DIFFER
+                            + (replica.getResult() == ComparisonResult.COMPARISON_RESULT_DIFFERENT
                                     ? " differs at log index " + replica.getLogIndex()
                                     : " was not compared")
                             + ": " + replica.getMessage() + "\n");
@@ -192,9 +192,9 @@ final class CheckCommand extends CliCommand {
     private static ObjectNode deepJson(List<Compared> compared) {
         ObjectNode json = Json.object()
                 .put("partitions", compared.size())
-                .put("equal", with(compared, ComparisonResult.REPLICAS_EQUAL))
-                .put("different", with(compared, ComparisonResult.REPLICAS_DIFFER))
-                .put("not_compared", with(compared, ComparisonResult.NOT_COMPARED));
+                .put("equal", with(compared, ComparisonResult.COMPARISON_RESULT_EQUAL))
+                .put("different", with(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT))
+                .put("not_compared", with(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED));
         json.set(
                 "problems",
                 Json.array(compared.stream().filter(one -> !one.isEqual()).toList(), CheckCommand::json));

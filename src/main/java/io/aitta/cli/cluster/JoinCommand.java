@@ -57,7 +57,7 @@ final class JoinCommand extends CliCommand {
         List<Node> nodes =
                 admin().listNodes(ListNodesRequest.getDefaultInstance()).getNodesList();
         List<Node> seeds = nodes.stream()
-                .filter(node -> node.getState() == NodeState.NODE_UP)
+                .filter(node -> node.getState() == NodeState.NODE_STATE_UP)
                 .limit(MAX_SEEDS)
                 .toList();
         if (seeds.isEmpty()) {
@@ -65,7 +65,7 @@ final class JoinCommand extends CliCommand {
         }
         String id = nodeId == null ? nextId(nodes) : nodeId;
         List<Node> members = nodes.stream()
-                .filter(node -> node.getState() != NodeState.NODE_REMOVED)
+                .filter(node -> node.getState() != NodeState.NODE_STATE_REMOVED)
                 .toList();
         String command = command(id, members, seeds);
         ObjectNode json = Json.object().put("node_id", id);

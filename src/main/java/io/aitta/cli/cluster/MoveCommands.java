@@ -46,7 +46,7 @@ final class MoveCommands {
             if (wait) {
                 var progress = progress();
                 await(waiting.within(), () -> missing(move, answer.getEpoch(), progress));
-                if (over.getPhase() != MigrationPhase.DONE) {
+                if (over.getPhase() != MigrationPhase.MIGRATION_PHASE_DONE) {
                     throw CommandFailed.refused(MovesReport.line(over));
                 }
             }

@@ -298,9 +298,9 @@ final class TableCommand extends CommandGroup {
             if (consistency != null) {
                 options.setDefaultReadConsistency(
                         switch (consistency) {
-                            case "strong" -> ReadConsistency.STRONG;
-                            case "session" -> ReadConsistency.SESSION;
-                            case "eventual" -> ReadConsistency.EVENTUAL;
+                            case "strong" -> ReadConsistency.READ_CONSISTENCY_STRONG;
+                            case "session" -> ReadConsistency.READ_CONSISTENCY_SESSION;
+                            case "eventual" -> ReadConsistency.READ_CONSISTENCY_EVENTUAL;
                             default ->
                                 throw CommandFailed.badInput(
                                         "--default-consistency is one of strong, session or eventual, not "

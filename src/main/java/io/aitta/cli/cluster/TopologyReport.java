@@ -64,7 +64,7 @@ final class TopologyReport {
         if (node.getLost()) {
             return "given up";
         }
-        boolean drains = node.getDraining() && node.getState() != NodeState.NODE_DRAINING;
+        boolean drains = node.getDraining() && node.getState() != NodeState.NODE_STATE_DRAINING;
         String target = node.getReplacedBy().isEmpty() ? "" : "to " + node.getReplacedBy();
         return drains ? ("draining " + target).strip() : target;
     }
@@ -105,9 +105,9 @@ final class TopologyReport {
                 .column("TABLE", Partition::getTable)
                 .column("PARTITION", Partition::getPartition)
                 .column("TERM", Partition::getTerm)
-                .column("PRIMARY", partition -> holders(partition, Role.PRIMARY))
-                .column("SECONDARIES", partition -> holders(partition, Role.SECONDARY))
-                .column("LEARNERS", partition -> holders(partition, Role.LEARNER))
+                .column("PRIMARY", partition -> holders(partition, Role.ROLE_PRIMARY))
+                .column("SECONDARIES", partition -> holders(partition, Role.ROLE_SECONDARY))
+                .column("LEARNERS", partition -> holders(partition, Role.ROLE_LEARNER))
                 .column("MOVE", TopologyReport::move)
                 .of(partitions);
     }
@@ -115,7 +115,7 @@ final class TopologyReport {
     static String topology(Topology topology) {
         long up = topology.getNodesList().stream()
                 .map(Node::getState)
-                .filter(state -> state == NodeState.NODE_UP || state == NodeState.NODE_DRAINING)
+                .filter(state -> state == NodeState.NODE_STATE_UP || state == NodeState.NODE_STATE_DRAINING)
                 .count();
         return "epoch " + topology.getEpoch() + ", cluster " + orDash(topology.getClusterId()) + ", orchestrator on "
                 + orDash(topology.getOrchestratorNode()) + ", " + up + " of " + topology.getNodesCount() + " nodes up"
@@ -146,7 +146,7 @@ final class TopologyReport {
                 .column("PARTITION", Partition::getPartition)
                 .column("STATE", TopologyReport::state)
                 .column("TERM", Partition::getTerm)
-                .column("PRIMARY", partition -> holders(partition, Role.PRIMARY))
+                .column("PRIMARY", partition -> holders(partition, Role.ROLE_PRIMARY))
                 .column("INDEX", TopologyReport::index)
                 .column("OTHERS", TopologyReport::others)
                 .column("MOVE", TopologyReport::move)
@@ -156,7 +156,7 @@ final class TopologyReport {
     /** Returns the last index of the primary's log. */
     private static long index(Partition partition) {
         return partition.getReplicasList().stream()
-                .filter(replica -> replica.getRole() == Role.PRIMARY)
+                .filter(replica -> replica.getRole() == Role.ROLE_PRIMARY)
                 .mapToLong(replica -> replica.getState().getLogIndex())
                 .findFirst()
                 .orElse(0);
@@ -165,13 +165,13 @@ final class TopologyReport {
     /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 copying}. Learners are in brackets. */
     private static String others(Partition partition) {
         return partition.getReplicasList().stream()
-                .filter(replica -> replica.getRole() != Role.PRIMARY)
+                .filter(replica -> replica.getRole() != Role.ROLE_PRIMARY)
                 .map(TopologyReport::other)
                 .collect(Collectors.joining(", "));
     }
 
     private static String other(Replica replica) {
-        String name = replica.getRole() == Role.LEARNER ? "(" + replica.getNode() + ")" : replica.getNode();
+        String name = replica.getRole() == Role.ROLE_LEARNER ? "(" + replica.getNode() + ")" : replica.getNode();
         String state = state(replica.getState());
         if (!state.equals("ok")) {
             return name + " " + state;

@@ -129,14 +129,14 @@ final class WaitHealthyCommand extends CliCommand {
     }
 
     private static Optional<String> problem(Partition partition) {
-        long primaries = with(partition, Role.PRIMARY);
-        if (partition.getState() == PartitionState.NO_PRIMARY || primaries == 0) {
+        long primaries = with(partition, Role.ROLE_PRIMARY);
+        if (partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY || primaries == 0) {
             return Optional.of("has no primary");
         }
-        if (partition.getState() != PartitionState.ACTIVE) {
+        if (partition.getState() != PartitionState.PARTITION_STATE_ACTIVE) {
             return Optional.of("is in state " + TopologyReport.state(partition));
         }
-        long voters = primaries + with(partition, Role.SECONDARY);
+        long voters = primaries + with(partition, Role.ROLE_SECONDARY);
         if (voters < partition.getReplicasWanted()) {
             return Optional.of("has " + voters + " of " + partition.getReplicasWanted() + " voters");
         }

@@ -11,6 +11,7 @@ import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.MapEntry;
 import com.google.protobuf.Message;
+import io.aitta.core.ApiEnums;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import java.util.LinkedHashMap;
@@ -60,7 +61,6 @@ public final class Json {
     private static final Set<String> NULLABLE = Set.of("load", "migration", "partition", "planned", "stages");
 
     private static final Pattern UNKNOWN = Pattern.compile(".*_UNSPECIFIED|UNRECOGNIZED|UNKNOWN_ENUM_VALUE_.*");
-    private static final Pattern PREFIX = Pattern.compile("^(NODE|VERDICT|CHECK|REPLICAS)_");
 
     private Json() {}
 
@@ -129,7 +129,9 @@ public final class Json {
         if (value instanceof Message message) {
             return map(message, FIELDS.getOrDefault(field.getContainingType().getName() + "." + field.getName(), ""));
         }
-        return value instanceof EnumValueDescriptor constant ? word(constant.getName()) : value;
+        return value instanceof EnumValueDescriptor constant
+                ? word(constant.getType().getName(), constant.getName())
+                : value;
     }
 
     /** Converts a record. Its fields get names in snake case, such as {@code first_row}, as in aitta.v1. */
@@ -137,19 +139,17 @@ public final class Json {
         return Mapper.SNAKE_CASE.valueToTree(report);
     }
 
-    /** Returns the word for a constant of an enum in aitta.v1. */
+    /** Returns the word for a constant of an enum in aitta.v1: its short name in lower case. */
     public static String word(Enum<?> constant) {
-        return word(constant.name());
+        return word(constant.getDeclaringClass().getSimpleName(), constant.name());
     }
 
-    private static String word(String constant) {
-        return switch (constant) {
-            case "READ_CONSISTENCY_UNSPECIFIED" -> "strong";
-            case "REPLICAS_DIFFER" -> "different";
-            default ->
-                UNKNOWN.matcher(constant).matches()
-                        ? "unknown"
-                        : PREFIX.matcher(constant).replaceFirst("").toLowerCase(Locale.ROOT);
-        };
+    private static String word(String type, String constant) {
+        if (constant.equals("READ_CONSISTENCY_UNSPECIFIED")) {
+            return "strong";
+        }
+        return UNKNOWN.matcher(constant).matches()
+                ? "unknown"
+                : ApiEnums.shortName(type, constant).toLowerCase(Locale.ROOT);
     }
 }

@@ -44,7 +44,7 @@ public final class ReadFreshness {
             throw Problem.inField(
                     ErrorReason.BAD_CONSISTENCY, "consistency", "this node knows STRONG, EVENTUAL and SESSION only");
         }
-        if (maxStalenessMillis != 0 && asked != ReadConsistency.EVENTUAL) {
+        if (maxStalenessMillis != 0 && asked != ReadConsistency.READ_CONSISTENCY_EVENTUAL) {
             throw Problem.inField(
                     ErrorReason.BAD_CONSISTENCY,
                     "max_staleness_millis",

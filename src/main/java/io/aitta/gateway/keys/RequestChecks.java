@@ -120,8 +120,8 @@ public record RequestChecks(LimitSettings limits) {
 
     public Acknowledgement acknowledgement(RequestHeader header) {
         return switch (header.getAcknowledgement()) {
-            case ACKNOWLEDGEMENT_UNSPECIFIED, QUORUM -> Acknowledgement.QUORUM;
-            case FAST -> Acknowledgement.FAST;
+            case ACKNOWLEDGEMENT_UNSPECIFIED, ACKNOWLEDGEMENT_QUORUM -> Acknowledgement.QUORUM;
+            case ACKNOWLEDGEMENT_FAST -> Acknowledgement.FAST;
             case UNRECOGNIZED ->
                 throw Problem.inField(
                         ErrorReason.BAD_ACKNOWLEDGEMENT,

@@ -58,7 +58,7 @@ public final class KeyBrowser {
                 .setTable(request.getTable())
                 .setRange(KeyRange.newBuilder().setPrefix(KeyText.read(request.getPrefix(), "prefix")))
                 .setLimit(request.getLimit() == 0 ? MAX_KEYS : request.getLimit())
-                .setConsistency(ReadConsistency.EVENTUAL)
+                .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                 .setCursor(cursor(request.getAfter()))
                 .setRelaxed(true)
                 .build();

@@ -212,7 +212,9 @@ final class PartitionReading {
                 continue;
             }
             if (fields == null) {
-                fields = Event.newBuilder().setKind(Event.Kind.FIELDS_CHANGED).setKey(row.key());
+                fields = Event.newBuilder()
+                        .setKind(Event.Kind.KIND_FIELDS_CHANGED)
+                        .setKey(row.key());
                 bytes = 0;
             }
             fields.addFieldsBuilder()
@@ -228,7 +230,7 @@ final class PartitionReading {
 
     private static Event event(Row row) {
         var event = Event.newBuilder()
-                .setKind(row.value().isHash() ? Event.Kind.EXPIRY_CHANGED : Event.Kind.SET)
+                .setKind(row.value().isHash() ? Event.Kind.KIND_EXPIRY_CHANGED : Event.Kind.KIND_SET)
                 .setKey(row.key())
                 .setValue(UnsafeByteOperations.unsafeWrap(row.value().bytes()))
                 .setVersion(row.value().version());

@@ -60,12 +60,12 @@ final class WatchEvents {
 
     private static Event.Kind kind(Change.Kind kind) {
         return switch (kind) {
-            case SET -> Event.Kind.SET;
-            case DELETE -> Event.Kind.DELETE;
-            case EXPIRED -> Event.Kind.EXPIRED;
-            case EXPIRY_CHANGED -> Event.Kind.EXPIRY_CHANGED;
-            case RANGE_DELETED -> Event.Kind.RANGE_DELETED;
-            case FIELDS_CHANGED -> Event.Kind.FIELDS_CHANGED;
+            case SET -> Event.Kind.KIND_SET;
+            case DELETE -> Event.Kind.KIND_DELETE;
+            case EXPIRED -> Event.Kind.KIND_EXPIRED;
+            case EXPIRY_CHANGED -> Event.Kind.KIND_EXPIRY_CHANGED;
+            case RANGE_DELETED -> Event.Kind.KIND_RANGE_DELETED;
+            case FIELDS_CHANGED -> Event.Kind.KIND_FIELDS_CHANGED;
             case KIND_UNSPECIFIED, UNRECOGNIZED ->
                 throw new IllegalStateException("a change of a kind that this release does not know: " + kind);
         };

@@ -81,7 +81,7 @@ class BenchCommandTest {
         assertThat(cluster.received(SetRequest.class)).hasSize(50);
         assertThat(cluster.received(GetRequest.class)).last().satisfies(got -> assertThat(
                         ((GetRequest) got.request()).getConsistency())
-                .isEqualTo(ReadConsistency.EVENTUAL));
+                .isEqualTo(ReadConsistency.READ_CONSISTENCY_EVENTUAL));
         var empty = new ObjectMapper()
                 .readTree(run("-t default -o json bench --workload read --no-load" + BRIEF)
                         .out());

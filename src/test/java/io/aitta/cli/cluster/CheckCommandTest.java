@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class CheckCommandTest {
     private static final CheckClusterResponse HEALTHY = CheckClusterResponse.newBuilder()
-            .setVerdict(CheckVerdict.VERDICT_HEALTHY)
+            .setVerdict(CheckVerdict.CHECK_VERDICT_HEALTHY)
             .setEpoch(50)
             .setPartitions(2)
             .setReplicas(6)
@@ -74,16 +74,16 @@ class CheckCommandTest {
                 cluster,
                 CheckClusterRequest.class,
                 HEALTHY.toBuilder()
-                        .setVerdict(CheckVerdict.VERDICT_CRITICAL)
+                        .setVerdict(CheckVerdict.CHECK_VERDICT_CRITICAL)
                         .addFindings(CheckFinding.newBuilder()
-                                .setSeverity(CheckVerdict.VERDICT_CRITICAL)
-                                .setKind(CheckKind.CHECK_PARTITION)
+                                .setSeverity(CheckVerdict.CHECK_VERDICT_CRITICAL)
+                                .setKind(CheckKind.CHECK_KIND_PARTITION)
                                 .setTable("users")
                                 .setPartition(0)
                                 .setMessage("users/0 has no primary"))
                         .addFindings(CheckFinding.newBuilder()
-                                .setSeverity(CheckVerdict.VERDICT_HEALTHY)
-                                .setKind(CheckKind.CHECK_MOVE)
+                                .setSeverity(CheckVerdict.CHECK_VERDICT_HEALTHY)
+                                .setKind(CheckKind.CHECK_KIND_MOVE)
                                 .setMessage("balancing is paused"))
                         .setFindingsLeftOut(3)
                         .build());
@@ -120,7 +120,7 @@ class CheckCommandTest {
             return request.getComparison().isEmpty() && request.getPartition() == 0
                     ? CompareReplicasResponse.newBuilder()
                             .setComparison("c1")
-                            .setResult(ComparisonResult.COMPARING)
+                            .setResult(ComparisonResult.COMPARISON_RESULT_COMPARING)
                             .build()
                     : compared(request.getPartition());
         });
@@ -160,20 +160,20 @@ class CheckCommandTest {
     }
 
     private static CompareReplicasResponse compared(int partition) {
-        var equal = replica("n1", ComparisonResult.REPLICAS_EQUAL, "");
+        var equal = replica("n1", ComparisonResult.COMPARISON_RESULT_EQUAL, "");
         return partition == 0
                 ? CompareReplicasResponse.newBuilder()
-                        .setResult(ComparisonResult.REPLICAS_EQUAL)
+                        .setResult(ComparisonResult.COMPARISON_RESULT_EQUAL)
                         .addReplicas(equal)
                         .build()
                 : CompareReplicasResponse.newBuilder()
-                        .setResult(ComparisonResult.REPLICAS_DIFFER)
+                        .setResult(ComparisonResult.COMPARISON_RESULT_DIFFERENT)
                         .setLogIndex(77)
                         .addAllReplicas(List.of(
                                 equal.build(),
-                                replica("n2", ComparisonResult.REPLICAS_DIFFER, "its values differ")
+                                replica("n2", ComparisonResult.COMPARISON_RESULT_DIFFERENT, "its values differ")
                                         .build(),
-                                replica("n3", ComparisonResult.NOT_COMPARED, "its node is down")
+                                replica("n3", ComparisonResult.COMPARISON_RESULT_NOT_COMPARED, "its node is down")
                                         .build()))
                         .build();
     }

@@ -54,7 +54,7 @@ class InfoCommandsTest {
                                 .setReplicasDown(1))
                         .addNodes(NodeStatus.newBuilder()
                                 .setNode("n1")
-                                .setState(NodeState.NODE_UP)
+                                .setState(NodeState.NODE_STATE_UP)
                                 .setAnswered(true)
                                 .setTraffic(TRAFFIC)
                                 .setPrimaries(6)
@@ -66,7 +66,7 @@ class InfoCommandsTest {
                                 .setUptimeMillis(61_000))
                         .addNodes(NodeStatus.newBuilder()
                                 .setNode("n2")
-                                .setState(NodeState.NODE_DOWN)
+                                .setState(NodeState.NODE_STATE_DOWN)
                                 .setSecondaries(16))
                         .build());
     }

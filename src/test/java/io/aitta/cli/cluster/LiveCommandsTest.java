@@ -72,14 +72,15 @@ class LiveCommandsTest {
                 cluster,
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
-                        .addNodes(node("n1", NodeState.NODE_UP))
-                        .addNodes(node("n2", NodeState.NODE_DRAINING).toBuilder()
+                        .addNodes(node("n1", NodeState.NODE_STATE_UP))
+                        .addNodes(node("n2", NodeState.NODE_STATE_DRAINING).toBuilder()
                                 .setDraining(true)
                                 .setReplacedBy("n4"))
-                        .addNodes(node("n3", NodeState.NODE_UNREACHABLE).toBuilder()
+                        .addNodes(node("n3", NodeState.NODE_STATE_UNREACHABLE).toBuilder()
                                 .setDraining(true))
-                        .addNodes(node("n4", NodeState.NODE_JOINING))
-                        .addNodes(node("n5", NodeState.NODE_DOWN).toBuilder().setLost(true))
+                        .addNodes(node("n4", NodeState.NODE_STATE_JOINING))
+                        .addNodes(node("n5", NodeState.NODE_STATE_DOWN).toBuilder()
+                                .setLost(true))
                         .build());
         shell.run("node", "list")
                 .prints(
@@ -98,7 +99,7 @@ class LiveCommandsTest {
         var answer = ListNodesResponse.newBuilder();
         for (int i = 0; i < 2; i++) {
             String host = "aitta-" + i + ".aitta-nodes.granary.svc.cluster.local:7400";
-            answer.addNodes(node("aitta-" + i, NodeState.NODE_UNREACHABLE).toBuilder()
+            answer.addNodes(node("aitta-" + i, NodeState.NODE_STATE_UNREACHABLE).toBuilder()
                     .setDraining(true)
                     .setGrpcEndpoint(host));
         }
@@ -127,7 +128,7 @@ class LiveCommandsTest {
                 DescribeNodeRequest.class,
                 DescribeNodeResponse.newBuilder()
                         .setEpoch(50)
-                        .setNode(node("n1", NodeState.NODE_UP).toBuilder()
+                        .setNode(node("n1", NodeState.NODE_STATE_UP).toBuilder()
                                 .setLoad(NodeLoad.newBuilder()
                                         .setStoreBytes(5_000_000_000L)
                                         .setJournalBytes(12_345)
@@ -135,7 +136,7 @@ class LiveCommandsTest {
                                         .setReadsPerSecond(0.2)
                                         .setUptimeMillis(90_061_500)))
                         .addPartitions(whole().setMigration(2))
-                        .addMigrations(move(2, "n1", "n4", MigrationPhase.COPYING, 50))
+                        .addMigrations(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50))
                         .build());
         shell.run("node", "describe", "n1")
                 .prints(
@@ -167,9 +168,9 @@ class LiveCommandsTest {
 
     private static Partition.Builder whole() {
         return partition(
-                replica("n1", Role.PRIMARY, 100, 0),
-                replica("n2", Role.SECONDARY, 88, 12),
-                replica("n3", Role.SECONDARY, 100, 0));
+                replica("n1", Role.ROLE_PRIMARY, 100, 0),
+                replica("n2", Role.ROLE_SECONDARY, 88, 12),
+                replica("n3", Role.ROLE_SECONDARY, 100, 0));
     }
 
     private void partitionsAre(Partition.Builder... partitions) {
@@ -183,11 +184,11 @@ class LiveCommandsTest {
     @Test
     void partitionsAreListedAsTheyAreNow() throws Exception {
         var away = partition(
-                        replica("n1", Role.PRIMARY, 1_000_000_000, 0),
-                        replica("n2", Role.SECONDARY, 0, 0),
-                        replica("n3", Role.SECONDARY, 0, 0),
-                        replica("n4", Role.LEARNER, 5, 0))
-                .setState(PartitionState.SLOWDOWN)
+                        replica("n1", Role.ROLE_PRIMARY, 1_000_000_000, 0),
+                        replica("n2", Role.ROLE_SECONDARY, 0, 0),
+                        replica("n3", Role.ROLE_SECONDARY, 0, 0),
+                        replica("n4", Role.ROLE_LEARNER, 5, 0))
+                .setState(PartitionState.PARTITION_STATE_SLOWDOWN)
                 .setMigration(12);
         away.getReplicasBuilder(1).clearState();
         away.getReplicasBuilder(2).getStateBuilder().setFailed(true);
@@ -217,7 +218,7 @@ class LiveCommandsTest {
         var answer = DescribePartitionResponse.newBuilder()
                 .setEpoch(50)
                 .setPartition(whole())
-                .setMigration(move(2, "n1", "n4", MigrationPhase.SLOWING_DOWN, 97)
+                .setMigration(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN, 97)
                         .setLag(1_204)
                         .setMessage("writers are throttled"))
                 .build();
@@ -248,11 +249,12 @@ class LiveCommandsTest {
     @Test
     void movesAreListedWithHowFarTheyAre() throws Exception {
         var answer = moves(
-                        move(1, "n1", "n4", MigrationPhase.CANCELLED, 100).setMessage("asked for"),
-                        move(2, "n1", "n4", MigrationPhase.COPYING, 52)
+                        move(1, "n1", "n4", MigrationPhase.MIGRATION_PHASE_CANCELLED, 100)
+                                .setMessage("asked for"),
+                        move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 52)
                                 .setCopiedBytes(12_900_000)
                                 .setCopyBytes(24_000_000),
-                        move(31, "", "n5", MigrationPhase.CATCHING_UP, 90)
+                        move(31, "", "n5", MigrationPhase.MIGRATION_PHASE_CATCHING_UP, 90)
                                 .setLearner(true)
                                 .setLag(1_204))
                 .toBuilder()
@@ -287,9 +289,9 @@ class LiveCommandsTest {
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
-                moves(move(2, "n1", "n4", MigrationPhase.COPYING, 50)),
-                moves(move(2, "n1", "n4", MigrationPhase.COPYING, 50)),
-                moves(move(2, "n1", "n4", MigrationPhase.DONE, 100)));
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         shell.run("migrations", "--follow", "--until-done")
                 .prints(
                         """
@@ -305,9 +307,9 @@ class LiveCommandsTest {
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
-                moves(move(2, "n1", "n4", MigrationPhase.COPYING, 50)),
-                moves(move(2, "n1", "n4", MigrationPhase.COPYING, 50)),
-                moves(move(2, "n1", "n4", MigrationPhase.DONE, 100)));
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         var result = shell.run("-o", "json", "migrations", "--follow", "--all", "--until-done");
         assertThat(result.out().lines()).hasSize(2).allMatch(line -> line.startsWith("{\"epoch\":50,\"migrations\":["));
     }
@@ -317,10 +319,10 @@ class LiveCommandsTest {
     void whatIsListedCanBeFollowedAndIsPaintedOverOnATerminal() {
         Deque<ListNodesResponse> answers = new ArrayDeque<>(List.of(
                 ListNodesResponse.newBuilder()
-                        .addNodes(node("n1", NodeState.NODE_UP))
+                        .addNodes(node("n1", NodeState.NODE_STATE_UP))
                         .build(),
                 ListNodesResponse.newBuilder()
-                        .addNodes(node("n1", NodeState.NODE_DOWN))
+                        .addNodes(node("n1", NodeState.NODE_STATE_DOWN))
                         .build()));
         cluster.script(ListNodesRequest.class, request -> {
             if (answers.size() == 1) {
@@ -383,7 +385,7 @@ class LiveCommandsTest {
                         .setChanges(Topology.newBuilder()
                                 .setEpoch(19)
                                 .setBaseEpoch(17)
-                                .addPartitions(partition(replica("n1", Role.PRIMARY, 0, 0)))
+                                .addPartitions(partition(replica("n1", Role.ROLE_PRIMARY, 0, 0)))
                                 .addRemovedNodes("n2")
                                 .addRemovedTables("cache"))
                         .addHistory(TopologyHistory.newBuilder()
@@ -435,8 +437,8 @@ class LiveCommandsTest {
                 cluster,
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
-                        .addNodes(node("n1", NodeState.NODE_UP))
-                        .addNodes(node("n2", NodeState.NODE_DOWN))
+                        .addNodes(node("n1", NodeState.NODE_STATE_UP))
+                        .addNodes(node("n2", NodeState.NODE_STATE_DOWN))
                         .build());
         assertThat(shell.run("join", "--host", "10.0.0.4", "--data-dir", "/var/lib/aitta", "--zone", "east")
                         .out())
@@ -456,7 +458,7 @@ class LiveCommandsTest {
                 cluster,
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
-                        .addNodes(node("n1", NodeState.NODE_DOWN))
+                        .addNodes(node("n1", NodeState.NODE_STATE_DOWN))
                         .build());
         shell.run("join").fails(3, "no node of the cluster is up; see 'aitta node list'\n");
     }
@@ -487,7 +489,7 @@ class LiveCommandsTest {
                 ListNodesResponse.newBuilder()
                         .addNodes(local("n1", 7401))
                         .addNodes(local("n2", 7404))
-                        .addNodes(Node.newBuilder().setId("n3").setState(NodeState.NODE_REMOVED))
+                        .addNodes(Node.newBuilder().setId("n3").setState(NodeState.NODE_STATE_REMOVED))
                         .build());
         assertThat(shell.run("join").out())
                 .contains("--node-id n4 ")
@@ -503,13 +505,14 @@ class LiveCommandsTest {
                 cluster,
                 ListNodesRequest.class,
                 ListNodesResponse.newBuilder()
-                        .addNodes(node("n1", NodeState.NODE_UP).toBuilder().setClusterEndpoint("[::1]:7401"))
+                        .addNodes(
+                                node("n1", NodeState.NODE_STATE_UP).toBuilder().setClusterEndpoint("[::1]:7401"))
                         .build());
         assertThat(shell.run("join").out()).contains("--host ::1 ", "--cluster-port 7411 ", "--seeds '[::1]:7401'\n");
     }
 
     private static Node local(String id, int clusterPort) {
-        return node(id, NodeState.NODE_UP).toBuilder()
+        return node(id, NodeState.NODE_STATE_UP).toBuilder()
                 .setClusterEndpoint("127.0.0.1:" + clusterPort)
                 .build();
     }
@@ -524,7 +527,7 @@ class LiveCommandsTest {
 
     @Test
     void waitingEndsOnceWhatWasMissingIsThere() {
-        var short1 = partition(replica("n1", Role.PRIMARY, 100, 0));
+        var short1 = partition(replica("n1", Role.ROLE_PRIMARY, 100, 0));
         Message shortAnswer =
                 ListPartitionsResponse.newBuilder().addPartitions(short1).build();
         Message wholeAnswer =
@@ -537,9 +540,9 @@ class LiveCommandsTest {
 
     @Test
     void whatIsWrongIsSaidAndIsExitCode1() throws Exception {
-        unhealthy("users/3 has no primary", whole().setState(PartitionState.NO_PRIMARY));
-        unhealthy("users/3 is in state slowdown", whole().setState(PartitionState.SLOWDOWN));
-        unhealthy("users/3 is in state stuck", whole().setState(PartitionState.STUCK));
+        unhealthy("users/3 has no primary", whole().setState(PartitionState.PARTITION_STATE_NO_PRIMARY));
+        unhealthy("users/3 is in state slowdown", whole().setState(PartitionState.PARTITION_STATE_SLOWDOWN));
+        unhealthy("users/3 is in state stuck", whole().setState(PartitionState.PARTITION_STATE_STUCK));
         unhealthy("users/3 has 3 of 5 voters", whole().setReplicasWanted(5));
         var silent = whole();
         silent.getReplicasBuilder(2).clearState();
@@ -550,7 +553,10 @@ class LiveCommandsTest {
         var late = whole();
         late.getReplicasBuilder(1).getStateBuilder().setLag(1_001);
         unhealthy("users/3 on node n2 lacks 1001 entries", late);
-        Replies.script(cluster, ListMigrationsRequest.class, moves(move(2, "n1", "n4", MigrationPhase.COPYING, 50)));
+        Replies.script(
+                cluster,
+                ListMigrationsRequest.class,
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)));
         unhealthy("1 move under way", whole());
         Replies.script(
                 cluster,
@@ -584,7 +590,7 @@ class LiveCommandsTest {
 
     @Test
     void onlyAFewOfManyProblemsAreNamed() {
-        var broken = partition(replica("n1", Role.PRIMARY, 100, 0));
+        var broken = partition(replica("n1", Role.ROLE_PRIMARY, 100, 0));
         partitionsAre(broken, broken, broken, broken, broken);
         var result = shell.run("wait-healthy", "--timeout", "10ms");
         assertThat(result.err()).endsWith("users/3 has 1 of 3 voters; and 2 more\n");

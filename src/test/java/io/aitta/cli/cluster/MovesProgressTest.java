@@ -18,13 +18,14 @@ class MovesProgressTest {
     private static final String END = "\u001b[?7h";
 
     private static final ListMigrationsResponse FIRST = moves(
-            move(1, "n1", "n4", MigrationPhase.DONE, 100),
-            move(2, "n1", "n4", MigrationPhase.COPYING, 50)
+            move(1, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100),
+            move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)
                     .setCopiedBytes(2_000_000)
                     .setCopyBytes(10_000_000));
-    private static final ListMigrationsResponse SECOND =
-            moves(move(2, "n1", "n4", MigrationPhase.COPYING, 51).setLag(12));
-    private static final ListMigrationsResponse LAST = moves(move(2, "n1", "n4", MigrationPhase.DONE, 100));
+    private static final ListMigrationsResponse SECOND = moves(
+            move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 51).setLag(12));
+    private static final ListMigrationsResponse LAST =
+            moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100));
 
     private final ByteArrayOutputStream screen = new ByteArrayOutputStream();
     private final PrintStream to = new PrintStream(screen, true, StandardCharsets.UTF_8);
@@ -85,7 +86,7 @@ class MovesProgressTest {
         progress.update(
                 "100 left",
                 moves(IntStream.rangeClosed(1, 100)
-                        .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.WAITING, 0))
+                        .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.MIGRATION_PHASE_WAITING, 0))
                         .toArray(Migration.Builder[]::new)));
         assertThat(shown().lines().toList()).hasSizeLessThan(24).contains("and 84 more");
     }

@@ -197,13 +197,13 @@ class OrderCommandsTest {
     void aDrainThatIsWaitedForTellsHowItGoesAndEndsWhenTheNodeIsEmpty() {
         Replies.script(cluster, DescribeNodeRequest.class, drained(2), drained(2), drained(0));
         var underWay =
-                moves(move(2, "n2", "n3", MigrationPhase.COPYING, 20), move(3, "n1", "n3", MigrationPhase.COPYING, 20));
+                moves(move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20), move(3, "n1", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20));
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
                 underWay,
                 underWay,
-                moves(move(2, "n2", "n3", MigrationPhase.DONE, 100)));
+                moves(move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         var result = shell.run("node", "drain", "n2", "--wait");
         result.prints("node n2 is empty, epoch 2\n");
         assertThat(result.err())
@@ -277,8 +277,8 @@ class OrderCommandsTest {
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
-                moves(move(7, "n1", "n2", MigrationPhase.COPYING, 0)),
-                moves(move(7, "n1", "n2", MigrationPhase.DONE, 100)));
+                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_COPYING, 0)),
+                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         shell.run("migrate", "users", "3", "n1", "n2", "--wait")
                 .prints("move 7: users/3 n1 -> n2 (drain) done after 1m5s\n");
         assertThat(json("add-replica", "users", "3", "n2", "--wait")
@@ -292,7 +292,7 @@ class OrderCommandsTest {
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
-                moves(move(7, "n1", "n2", MigrationPhase.FAILED, 100).setMessage("node n2 is gone")));
+                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_FAILED, 100).setMessage("node n2 is gone")));
         shell.run("migrate", "users", "3", "n1", "n2", "--wait")
                 .fails(3, "move 7: users/3 n1 -> n2 (drain) failed after 1m5s: node n2 is gone\n");
         Replies.script(cluster, ListMigrationsRequest.class, moves());
@@ -310,7 +310,7 @@ class OrderCommandsTest {
                         .setPartition(3)
                         .setFrom("n1")
                         .setTo("n4")
-                        .setCause(MoveCause.BALANCE))
+                        .setCause(MoveCause.MOVE_CAUSE_BALANCE))
                 .build();
         var nothing = RebalanceResponse.newBuilder().setEpoch(51).build();
         Replies.script(cluster, RebalanceRequest.class, plan);
@@ -329,8 +329,8 @@ class OrderCommandsTest {
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
-                moves(move(7, "n1", "n4", MigrationPhase.COPYING, 0)),
-                moves(move(7, "n1", "n4", MigrationPhase.COPYING, 0)),
+                moves(move(7, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 0)),
+                moves(move(7, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 0)),
                 moves());
         var waited = shell.run("rebalance", "--wait");
         assertThat(waited.status()).as(waited.err()).isZero();
@@ -399,8 +399,8 @@ class OrderCommandsTest {
                 DescribePartitionResponse.newBuilder()
                         .setEpoch(50)
                         .setPartition(Replies.partition(
-                                Replies.replica("n1", Role.SECONDARY, 812, 0),
-                                Replies.replica("n2", Role.SECONDARY, 0, 0).clearState()))
+                                Replies.replica("n1", Role.ROLE_SECONDARY, 812, 0),
+                                Replies.replica("n2", Role.ROLE_SECONDARY, 0, 0).clearState()))
                         .build());
         String[] words = {"partition", "recover", "users", "3", "--unsafe"};
         shell.run(words)

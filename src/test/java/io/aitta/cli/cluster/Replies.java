@@ -32,7 +32,7 @@ final class Replies {
                 .setPartition(3)
                 .setFrom(from)
                 .setTo(to)
-                .setCause(MoveCause.DRAIN)
+                .setCause(MoveCause.MOVE_CAUSE_DRAIN)
                 .setPhase(phase)
                 .setPercent(percent)
                 .setBegunMillis(1_700_000_000_000L)
@@ -53,7 +53,7 @@ final class Replies {
                 .setPartition(3)
                 .setTerm(7)
                 .setReplicasWanted(3)
-                .setState(PartitionState.ACTIVE);
+                .setState(PartitionState.PARTITION_STATE_ACTIVE);
         for (Replica.Builder replica : replicas) {
             partition.addReplicas(replica);
         }

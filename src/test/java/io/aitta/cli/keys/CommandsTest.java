@@ -114,17 +114,17 @@ class CommandsTest {
 
     @Test
     void ofManyKeysTheWorstGivesTheExitCode() throws Exception {
-        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "VALUE_TOO_LARGE");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_REFUSED, "VALUE_TOO_LARGE");
         Result refused = shell.run("mset", "a", "1", "b", "2");
         expect(refused, 2, "written 1 of 2\n");
         assertThat(refused.err()).isEqualTo("aitta mset: key 'a': because of VALUE_TOO_LARGE (VALUE_TOO_LARGE)\n");
 
-        cluster.failKeyOnce("a", KeyError.Kind.REFUSED, "SESSION_EXPIRED");
+        cluster.failKeyOnce("a", KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED");
         Result mixed = shell.run("mget", "a", "nosuch", "b");
         expect(mixed, 3, "a (error: SESSION_EXPIRED)\nnosuch (not found)\nb\t2\n");
 
         for (int i = 0; i < 100; i++) {
-            cluster.failKeyOnce("a", KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
+            cluster.failKeyOnce("a", KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN");
         }
         JsonNode unknown = json("--timeout", "300ms", "mset", "a", "1", "b", "2");
         assertThat(unknown.at("/writes/0/error/kind").asText()).isEqualTo("outcome_unknown");

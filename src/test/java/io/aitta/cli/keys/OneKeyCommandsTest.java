@@ -175,10 +175,10 @@ class OneKeyCommandsTest {
         assertThat(cluster.received(GetRequest.class).stream().map(call -> ((GetRequest) call.request())))
                 .extracting(GetRequest::getConsistency)
                 .endsWith(
-                        ReadConsistency.STRONG,
-                        ReadConsistency.SESSION,
-                        ReadConsistency.EVENTUAL,
-                        ReadConsistency.EVENTUAL);
+                        ReadConsistency.READ_CONSISTENCY_STRONG,
+                        ReadConsistency.READ_CONSISTENCY_SESSION,
+                        ReadConsistency.READ_CONSISTENCY_EVENTUAL,
+                        ReadConsistency.READ_CONSISTENCY_EVENTUAL);
         var last = cluster.received(GetRequest.class);
         assertThat(((GetRequest) last.get(last.size() - 1).request()).getMaxStalenessMillis())
                 .isEqualTo(2_000);
@@ -203,9 +203,9 @@ class OneKeyCommandsTest {
         assertThat(cluster.received(SetRequest.class).stream()
                         .map(call -> ((SetRequest) call.request()).getHeader().getAcknowledgement()))
                 .hasSize(3)
-                .endsWith(Acknowledgement.FAST, Acknowledgement.FAST)
+                .endsWith(Acknowledgement.ACKNOWLEDGEMENT_FAST, Acknowledgement.ACKNOWLEDGEMENT_FAST)
                 .satisfies(
-                        first -> assertThat(first).isNotEqualTo(Acknowledgement.FAST),
+                        first -> assertThat(first).isNotEqualTo(Acknowledgement.ACKNOWLEDGEMENT_FAST),
                         org.assertj.core.data.Index.atIndex(0));
     }
 
@@ -218,7 +218,7 @@ class OneKeyCommandsTest {
         shell.run("mdel", "a", "b").prints("removed 2 of 2\n");
         shell.run("mdel", "a").fails(1, "aitta mdel: key 'a' not found\n");
         shell.run("-o", "json", "mdel", "a").prints(1, "{\"deletes\":[{\"key\":\"a\",\"existed\":false}]}\n");
-        cluster.failKeyOnce("a", io.aitta.proto.v1.KeyError.Kind.REFUSED, "NOT_NOW");
+        cluster.failKeyOnce("a", io.aitta.proto.v1.KeyError.Kind.KIND_REFUSED, "NOT_NOW");
         shell.run("mdel", "a").fails(3, "aitta mdel: key 'a': because of NOT_NOW (NOT_NOW)\n");
     }
 

@@ -173,7 +173,7 @@ class AdminServiceTest {
                 .saying("never expire");
         refused(() -> admin.alterTable(alter(TableOptions.newBuilder().setDefaultReadConsistencyValue(99))))
                 .with(Code.INVALID_ARGUMENT, "BAD_OPTION")
-                .saying("STRONG, SESSION or EVENTUAL");
+                .saying("READ_CONSISTENCY_STRONG, READ_CONSISTENCY_SESSION or READ_CONSISTENCY_EVENTUAL");
         refused(() -> admin.createTable(create("t")
                         .setOptions(TableOptions.newBuilder().setDefaultReadConsistencyValue(0))
                         .build()))

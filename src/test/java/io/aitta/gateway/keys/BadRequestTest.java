@@ -13,6 +13,7 @@ import static io.aitta.gateway.Requests.set;
 import static io.aitta.gateway.Requests.timeToLive;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.gateway.Requests;
@@ -129,13 +130,14 @@ class BadRequestTest {
 
     @Test
     void a_bound_of_staleness_belongs_to_eventual_reads() {
-        for (var consistency : List.of(ReadConsistency.STRONG, ReadConsistency.SESSION)) {
+        for (var consistency :
+                List.of(ReadConsistency.READ_CONSISTENCY_STRONG, ReadConsistency.READ_CONSISTENCY_SESSION)) {
             refused(() -> kv.get(get("k").setConsistency(consistency)
                             .setMaxStalenessMillis(5)
                             .build()))
                     .with(Code.INVALID_ARGUMENT, "BAD_CONSISTENCY")
                     .blaming("max_staleness_millis")
-                    .saying(consistency.name());
+                    .saying("this read is " + ApiEnums.shortName(consistency));
         }
         refused(() -> kv.get(get("k").setMaxStalenessMillis(5).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_CONSISTENCY")

@@ -79,7 +79,9 @@ class KvServiceTest {
     @Test
     void a_request_goes_to_the_partition_of_its_key_with_its_level() {
         kv.set(set("user:{42}:name", "x").build());
-        kv.get(get("user:{42}:name").setConsistency(ReadConsistency.EVENTUAL).build());
+        kv.get(get("user:{42}:name")
+                .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
+                .build());
         int partition = KeyHash.partitionOf("42".getBytes(), 16);
         assertThat(open.partitions.writes.peek().partition().partition()).isEqualTo(partition);
         assertThat(open.partitions.writes.peek().partition().tableEpoch()).isEqualTo(1);

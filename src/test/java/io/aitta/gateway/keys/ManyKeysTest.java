@@ -76,9 +76,9 @@ class ManyKeysTest {
         List<KeyWrite> writes = kv.multiSet(multiSet(keys, "v")).getWritesList();
         assertThat(writes.get(0).getVersion()).isPositive();
         assertThat(writes.get(1).getError())
-                .isEqualTo(error(KeyError.Kind.UNAVAILABLE, "NO_QUORUM", "one of three is up"));
+                .isEqualTo(error(KeyError.Kind.KIND_UNAVAILABLE, "NO_QUORUM", "one of three is up"));
         assertThat(writes.get(2).getError())
-                .isEqualTo(error(KeyError.Kind.OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN", "timed out"));
+                .isEqualTo(error(KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN", "timed out"));
         assertThat(writes.get(3).getVersion()).isPositive();
     }
 
@@ -121,7 +121,7 @@ class ManyKeysTest {
                         ? CompletableFuture.completedFuture(new WriteAnswer.Unknown("timed out"))
                         : null;
         var writes = kv.multiSet(multiSet(List.of("k", "k"), "v")).getWritesList();
-        assertThat(writes.get(0).getError().getKind()).isEqualTo(KeyError.Kind.OUTCOME_UNKNOWN);
+        assertThat(writes.get(0).getError().getKind()).isEqualTo(KeyError.Kind.KIND_OUTCOME_UNKNOWN);
         assertThat(writes.get(1).getVersion()).isPositive();
         assertThat(kv.multiGet(multiGet(List.of("k"))).getReads(0).getValue().toStringUtf8())
                 .isEqualTo("v1");
@@ -239,7 +239,7 @@ class ManyKeysTest {
 
     @Test
     void fast_writes_of_many_keys_have_neither_version_nor_error() {
-        var fast = RequestHeader.newBuilder().setAcknowledgement(Acknowledgement.FAST);
+        var fast = RequestHeader.newBuilder().setAcknowledgement(Acknowledgement.ACKNOWLEDGEMENT_FAST);
         var writes = kv.multiSet(multiSet(List.of("a", "b"), "v").toBuilder()
                         .setHeader(fast)
                         .build())
@@ -261,7 +261,7 @@ class ManyKeysTest {
                         : null;
         var deletes = kv.multiDelete(multiDelete("there", "refused", "missing")).getDeletesList();
         assertThat(deletes.get(0).getExisted()).isTrue();
-        assertThat(deletes.get(1).getError()).isEqualTo(error(KeyError.Kind.UNAVAILABLE, "OVERLOADED", "full"));
+        assertThat(deletes.get(1).getError()).isEqualTo(error(KeyError.Kind.KIND_UNAVAILABLE, "OVERLOADED", "full"));
         assertThat(deletes.get(2)).isEqualTo(KeyDelete.getDefaultInstance());
         refused(() -> kv.multiDelete(multiDelete("good", "")))
                 .with(Code.INVALID_ARGUMENT, "EMPTY_KEY")

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 /** What each operation of one key answers. */
 class OneKeyTest {
     private static final RequestHeader FAST = RequestHeader.newBuilder()
-            .setAcknowledgement(io.aitta.proto.v1.Acknowledgement.FAST)
+            .setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST)
             .build();
 
     private final OpenServer open = new OpenServer();

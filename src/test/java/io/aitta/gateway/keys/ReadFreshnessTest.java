@@ -22,22 +22,26 @@ class ReadFreshnessTest {
     }
 
     private static ReadLevel level(ReadConsistency consistency, long maxStalenessMillis, RequestHeader header) {
-        return ReadFreshness.of(consistency, maxStalenessMillis, header, table(ReadConsistency.STRONG))
+        return ReadFreshness.of(consistency, maxStalenessMillis, header, table(ReadConsistency.READ_CONSISTENCY_STRONG))
                 .of(5);
     }
 
     @Test
     void what_a_request_does_not_say_the_table_says() {
         var unsaid = ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
-        assertThat(ReadFreshness.of(unsaid, 0, NOTHING_SEEN, table(ReadConsistency.STRONG))
+        assertThat(ReadFreshness.of(unsaid, 0, NOTHING_SEEN, table(ReadConsistency.READ_CONSISTENCY_STRONG))
                         .of(5))
                 .isEqualTo(ReadLevel.STRONG);
         assertThat(ReadFreshness.of(unsaid, 0, NOTHING_SEEN, table(unsaid)).of(5))
                 .isEqualTo(ReadLevel.STRONG);
-        assertThat(ReadFreshness.of(unsaid, 7, NOTHING_SEEN, table(ReadConsistency.EVENTUAL))
+        assertThat(ReadFreshness.of(unsaid, 7, NOTHING_SEEN, table(ReadConsistency.READ_CONSISTENCY_EVENTUAL))
                         .of(5))
                 .isEqualTo(new ReadLevel.Eventual(7));
-        assertThat(ReadFreshness.of(ReadConsistency.STRONG, 0, NOTHING_SEEN, table(ReadConsistency.EVENTUAL))
+        assertThat(ReadFreshness.of(
+                                ReadConsistency.READ_CONSISTENCY_STRONG,
+                                0,
+                                NOTHING_SEEN,
+                                table(ReadConsistency.READ_CONSISTENCY_EVENTUAL))
                         .of(5))
                 .isEqualTo(ReadLevel.STRONG);
     }
@@ -50,40 +54,43 @@ class ReadFreshnessTest {
                 .addSeen(position(5, 20, 1))
                 .addSeen(position(6, 99, 1))
                 .build();
-        assertThat(level(ReadConsistency.SESSION, 0, header)).isEqualTo(new ReadLevel.Session(30));
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header)).isEqualTo(new ReadLevel.Session(30));
     }
 
     @Test
     void a_partition_of_which_nothing_was_seen_may_answer_as_it_is() {
-        assertThat(level(ReadConsistency.SESSION, 0, NOTHING_SEEN)).isEqualTo(ReadLevel.EVENTUAL);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, NOTHING_SEEN))
+                .isEqualTo(ReadLevel.EVENTUAL);
         var other = RequestHeader.newBuilder().addSeen(position(6, 99, 1)).build();
-        assertThat(level(ReadConsistency.SESSION, 0, other)).isEqualTo(ReadLevel.EVENTUAL);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, other)).isEqualTo(ReadLevel.EVENTUAL);
     }
 
     @Test
     void what_was_seen_of_an_older_table_of_that_name_does_not_count() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 2)).build();
-        assertThat(level(ReadConsistency.SESSION, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
     }
 
     @Test
     void what_was_seen_of_a_table_that_this_node_does_not_know_yet_is_not_read_from_the_former_one() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 4)).build();
-        assertThat(level(ReadConsistency.SESSION, 0, header)).isEqualTo(ReadLevel.STRONG);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header)).isEqualTo(ReadLevel.STRONG);
     }
 
     @Test
     void positions_matter_to_session_reads_only() {
         var header = RequestHeader.newBuilder().addSeen(position(5, 10, 1)).build();
-        assertThat(level(ReadConsistency.STRONG, 0, header)).isEqualTo(ReadLevel.STRONG);
-        assertThat(level(ReadConsistency.EVENTUAL, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_STRONG, 0, header)).isEqualTo(ReadLevel.STRONG);
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_EVENTUAL, 0, header)).isEqualTo(ReadLevel.EVENTUAL);
     }
 
     @Test
     void numbers_are_unsigned() {
         var header = RequestHeader.newBuilder().addSeen(position(5, -1, 1)).build();
-        assertThat(level(ReadConsistency.SESSION, 0, header)).isEqualTo(new ReadLevel.Session(Long.MAX_VALUE));
-        assertThat(level(ReadConsistency.EVENTUAL, -1, NOTHING_SEEN)).isEqualTo(new ReadLevel.Eventual(Long.MAX_VALUE));
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_SESSION, 0, header))
+                .isEqualTo(new ReadLevel.Session(Long.MAX_VALUE));
+        assertThat(level(ReadConsistency.READ_CONSISTENCY_EVENTUAL, -1, NOTHING_SEEN))
+                .isEqualTo(new ReadLevel.Eventual(Long.MAX_VALUE));
     }
 
     private static Position position(int partition, long index, long tableEpoch) {

@@ -112,7 +112,7 @@ class TransactionTest {
 
     @Test
     void a_fast_transaction_has_no_results() {
-        var fast = RequestHeader.newBuilder().setAcknowledgement(Acknowledgement.FAST);
+        var fast = RequestHeader.newBuilder().setAcknowledgement(Acknowledgement.ACKNOWLEDGEMENT_FAST);
         var answer = kv.transaction(transaction()
                 .setHeader(fast)
                 .addThenOperations(ofSet("{t}b", "v"))

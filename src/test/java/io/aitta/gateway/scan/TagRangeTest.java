@@ -136,7 +136,7 @@ class TagRangeTest {
         removed(tagged(KeyRange.newBuilder())
                 .setHeader(RequestHeader.newBuilder()
                         .setSession(session)
-                        .setAcknowledgement(io.aitta.proto.v1.Acknowledgement.FAST)));
+                        .setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST)));
         assertThat(keys()).isEmpty();
         assertThat(partitions.writes).hasSize(1).allSatisfy(write -> {
             assertThat(write.operation().hasSession()).isFalse();
@@ -294,7 +294,8 @@ class TagRangeTest {
 
     @Test
     void countsAreMadeAtTheLevelOfTheRead() {
-        counted(count().setConsistency(ReadConsistency.EVENTUAL).setMaxStalenessMillis(5));
+        counted(count().setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
+                .setMaxStalenessMillis(5));
         assertThat(partitions.scans.asked).singleElement().satisfies(ask -> assertThat(ask.level())
                 .isEqualTo(new ReadLevel.Eventual(5)));
     }

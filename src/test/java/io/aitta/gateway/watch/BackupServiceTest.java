@@ -111,7 +111,7 @@ class BackupServiceTest {
         var events = events(read(Optional.empty()));
         assertThat(events)
                 .extracting(Event::getKind)
-                .containsExactly(Event.Kind.FIELDS_CHANGED, Event.Kind.EXPIRY_CHANGED);
+                .containsExactly(Event.Kind.KIND_FIELDS_CHANGED, Event.Kind.KIND_EXPIRY_CHANGED);
         assertThat(events.get(0).getFieldsCount()).isEqualTo(2);
         assertThat(events.get(1).getExpiresAtMillis()).isEqualTo(12_345);
     }
@@ -140,7 +140,7 @@ class BackupServiceTest {
         assertThat(events(pieces))
                 .extracting(event -> event.getKey().toStringUtf8())
                 .containsExactlyElementsOf(keys);
-        assertThat(events(pieces)).allMatch(event -> event.getKind() == Event.Kind.SET);
+        assertThat(events(pieces)).allMatch(event -> event.getKind() == Event.Kind.KIND_SET);
         assertThat(events(pieces).get(4).getExpiresAtMillis())
                 .as("its time is over, and it is there all the same")
                 .isEqualTo(12_345);

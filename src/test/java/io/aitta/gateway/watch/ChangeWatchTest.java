@@ -65,7 +65,7 @@ class ChangeWatchTest {
         }
         Eventually.holds(() -> assertThat(watcher.events()).hasSize(100));
         assertThat(watcher.events())
-                .allSatisfy(event -> assertThat(event.getKind()).isEqualTo(Event.Kind.SET))
+                .allSatisfy(event -> assertThat(event.getKind()).isEqualTo(Event.Kind.KIND_SET))
                 .allSatisfy(event -> assertThat(event.getTimestampMillis()).isEqualTo(1_000 + event.getIndex()))
                 .extracting(event -> event.getValue().toStringUtf8())
                 .contains("value-0", "value-99");
@@ -124,7 +124,7 @@ class ChangeWatchTest {
         Eventually.holds(() -> assertThat(watcher.events()).hasSize(3));
         assertThat(watcher.events().get(0))
                 .isEqualTo(Event.newBuilder()
-                        .setKind(Event.Kind.EXPIRY_CHANGED)
+                        .setKind(Event.Kind.KIND_EXPIRY_CHANGED)
                         .setKey(ByteString.copyFromUtf8("k"))
                         .setVersion(7)
                         .setExpiresAtMillis(99)

@@ -21,6 +21,9 @@ import org.apache.pekko.actor.typed.ActorRef;
  * each node that sent some of them. Used only by the log's actor, and by its parent after the log has terminated.
  */
 final class InFlight {
+    /** The maximum bytes that an answer needs for each call, in addition to the outcomes. */
+    static final int CALL_OVERHEAD = 24;
+
     /** The minimum duration of writes whose stages are reported. */
     private static final long WORTH_TELLING_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -194,6 +197,7 @@ final class InFlight {
                 bytes += size;
             }
             addPart(fitting, run, from, run.outcomes().size());
+            bytes += CALL_OVERHEAD;
         }
         ref.tell(new Replica.Written(index, fitting, stages));
     }

@@ -1,5 +1,6 @@
 package io.aitta.partition;
 
+import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
@@ -8,13 +9,18 @@ import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.JsonDeserializer;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.SerializerProvider;
+import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
 import com.fasterxml.jackson.databind.module.SimpleModule;
+import com.fasterxml.jackson.databind.util.StdConverter;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.core.kv.Value;
 import io.aitta.core.topology.conductor.StepOrder;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.ReplicaMark;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.store.ReplicaStore;
@@ -34,6 +40,35 @@ public final class MessageTypes extends SimpleModule {
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME)
     private interface OneOfSeveral {}
 
+    /** Written without the names of its fields, because one message may have thousands of them. */
+    @JsonFormat(shape = JsonFormat.Shape.ARRAY)
+    private interface Compact {}
+
+    /** The times of a request. Each node has its own monotonic clock, so they are sent as differences from now. */
+    private interface Timed {
+        @JsonSerialize(converter = FromClock.class)
+        @JsonDeserialize(converter = ToClock.class)
+        long sinceNanos();
+
+        @JsonSerialize(converter = FromClock.class)
+        @JsonDeserialize(converter = ToClock.class)
+        long deadlineNanos();
+    }
+
+    private static final class FromClock extends StdConverter<Long, Long> {
+        @Override
+        public Long convert(Long nanos) {
+            return nanos - System.nanoTime();
+        }
+    }
+
+    private static final class ToClock extends StdConverter<Long, Long> {
+        @Override
+        public Long convert(Long difference) {
+            return System.nanoTime() + difference;
+        }
+    }
+
     private interface Reader<T> {
         T read(byte[] bytes) throws IOException;
     }
@@ -42,6 +77,11 @@ public final class MessageTypes extends SimpleModule {
         addBytes(ByteString.class, ByteString::toByteArray, UnsafeByteOperations::unsafeWrap);
         addBytes(ReplicaMark.class, MessageLite::toByteArray, ReplicaMark::parseFrom);
         addBytes(StoredChanges.class, MessageLite::toByteArray, StoredChanges::parseFrom);
+        addBytes(GetOperation.class, MessageLite::toByteArray, GetOperation::parseFrom);
+        addBytes(GetOutcome.class, MessageLite::toByteArray, GetOutcome::parseFrom);
+        setMixInAnnotation(Replica.Request.class, Timed.class);
+        setMixInAnnotation(Replica.Outcomes.class, Compact.class);
+        setMixInAnnotation(Replica.Range.class, Compact.class);
         for (var type : List.of(ReadLevel.class, StepOrder.class)) {
             setMixInAnnotation(type, OneOfSeveral.class);
             registerSubtypes(type.getPermittedSubclasses());

@@ -1,7 +1,9 @@
 package io.aitta.partition;
 
+import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.Sizes;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Effect;
@@ -41,9 +43,9 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 public final class Replica extends AbstractBehavior<Replica.Command> {
     public sealed interface Command {}
 
-    /** A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link ReplicaWire} converts them. */
-    sealed interface Request extends Command, ReplicaWire.Message {
-        /** When it arrived at this node. */
+    /** A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link MessageTypes} converts them. */
+    sealed interface Request extends Command, CborMessage {
+        /** When it arrived at the first node, not counting its time in the network. */
         long sinceNanos();
 
         long deadlineNanos();
@@ -86,6 +88,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             int hops,
             List<byte[]> operations)
             implements Request {
+        /** The maximum bytes that a message needs for each operation, in addition to the operation itself. */
+        private static final int OPERATION_OVERHEAD = 5;
+
         int count() {
             return operations.size();
         }
@@ -106,7 +111,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         @Override
         public void forward(ReplicaRefs.Ref to) {
             new Write(group, first, fast, sinceNanos, deadlineNanos, replyTo, hops + 1, operations)
-                    .parts(ReplicaWire.MESSAGE_BYTES)
+                    .parts(Sizes.MESSAGE)
                     .forEach(to::tell);
         }
 
@@ -131,7 +136,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             int from = 0;
             long bytes = 0;
             for (int i = 0; i < count(); i++) {
-                int size = operations.get(i).length + ReplicaWire.OPERATION_OVERHEAD;
+                int size = operations.get(i).length + OPERATION_OVERHEAD;
                 if (i > from && bytes + size > maxBytes) {
                     parts.add(part(from, i));
                     from = i;
@@ -193,14 +198,14 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     record Returned(List<Write> writes, Effect.Reason reason, String message) implements Command {}
 
     /** Answers to the node that sent a request. */
-    public sealed interface Answer {}
+    public sealed interface Answer extends CborMessage {}
 
     /**
      * The outcomes of the writes that one node has in one log entry. Large outcomes are sent in several messages.
      *
      * @param stages how long each stage of the entry took, for slow writes; else null
      */
-    public record Written(long index, List<Outcomes> outcomes, Stages stages) implements Answer, ReplicaWire.Message {
+    public record Written(long index, List<Outcomes> outcomes, Stages stages) implements Answer {
         /** Without stages. */
         public Written(long index, List<Outcomes> outcomes) {
             this(index, outcomes, null);
@@ -211,7 +216,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public record Outcomes(long group, int first, List<byte[]> outcomes) {}
 
     /** Operations that have their place in the log. They get no further answer. */
-    public record Ordered(long index, List<Range> ranges) implements Answer, ReplicaWire.Message {}
+    public record Ordered(long index, List<Range> ranges) implements Answer {}
 
     /**
      * The first outcomes, as many as fit into one message.
@@ -220,13 +225,13 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * @param strong whether they were read by the primary under its lease
      */
     public record ReadValues(long correlation, long index, boolean strong, List<GetOutcome> outcomes)
-            implements Answer, ReplicaWire.Message {}
+            implements Answer {}
 
     /** Nothing was done of these operations. */
-    public record Refused(Reason reason, String message, List<Range> ranges) implements Answer, ReplicaWire.Message {}
+    public record Refused(Reason reason, String message, List<Range> ranges) implements Answer {}
 
     /** These operations may have been done, or may still be. */
-    public record OutcomesUnknown(String message, List<Range> ranges) implements Answer, ReplicaWire.Message {}
+    public record OutcomesUnknown(String message, List<Range> ranges) implements Answer {}
 
     /** Consecutive operations of a call. */
     public record Range(long request, int first, int count) {}

@@ -1,5 +1,8 @@
 package io.aitta.partition;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
+import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.LiveFiles;
@@ -20,6 +23,8 @@ import io.aitta.partition.route.PartitionRouter;
 import io.aitta.sim.VirtualProcess;
 import io.aitta.store.RocksStore;
 import io.aitta.store.Store;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -30,7 +35,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorSystem;
-import org.apache.pekko.actor.ExtendedActorSystem;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.Props;
@@ -41,6 +45,10 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 /** A machine with a replica, and the processes that run there one after the other. */
 final class ShellNode {
     private static final Config CONFIG = ConfigFactory.load();
+    /** One for all processes, because Pekko's own would take longer to start than a world takes to run. */
+    private static final ObjectMapper CBOR = new CBORMapper()
+            .registerModule(new MessageTypes().addSerializer(ActorRef.class, ToStringSerializer.instance));
+
     private static final long MILLI = 1_000_000;
     /**
      * A write buffer that never fills up. So the store's own threads never flush it. Only {@link Checkpointer} does, in virtual
@@ -114,7 +122,6 @@ final class ShellNode {
         final NodeCalls calls;
         final PartitionRouter router;
         private final ActorSystem system;
-        private final ReplicaWire wire;
         private final Map<String, ActorRef<Object>> residents = new HashMap<>();
         /** The local stand-ins for actors of other processes. */
         private final Map<ActorRef<?>, ActorRef<Object>> standIns = new IdentityHashMap<>();
@@ -135,7 +142,6 @@ final class ShellNode {
 
         private Process() {
             system = virtual.start(id + "-" + starts, disk.config().withFallback(CONFIG));
-            wire = new ReplicaWire((ExtendedActorSystem) system);
             calls = new NodeCalls(id, directory, Adapter.toTyped(system));
             replicas.onLost(calls::lost);
             router = new PartitionRouter(id, replicas, directory, world.placements, this::refTo, null, calls);
@@ -299,28 +305,28 @@ final class ShellNode {
         private <T> T receive(Object message, Process from) {
             Object received = message;
             if (message instanceof Replica.Write write) {
-                fitting(from.wire.toBinary(write));
+                fitting(write);
                 received = new Replica.Write(
                         write.group(),
                         write.first(),
                         write.fast(),
-                        nanos(),
+                        nanos() + write.sinceNanos() - from.nanos(),
                         nanos() + write.deadlineNanos() - from.nanos(),
                         refTo(from.homeOf(write.replyTo())),
                         write.hops(),
                         write.operations());
             } else if (message instanceof Replica.Read read) {
-                fitting(from.wire.toBinary(read));
+                fitting(read);
                 received = new Replica.Read(
                         read.level(),
-                        nanos(),
+                        nanos() + read.sinceNanos() - from.nanos(),
                         nanos() + read.deadlineNanos() - from.nanos(),
                         refTo(from.homeOf(read.replyTo())),
                         read.correlation(),
                         read.hops(),
                         read.gets());
             } else if (message instanceof Replica.Answer) {
-                received = wire.fromBinary(fitting(from.wire.toBinary(message)), wire.manifest(message));
+                received = copyOf(message);
             } else if (message instanceof SnapshotServer.Pull pull) {
                 received = new SnapshotServer.Pull(
                         pull.partition(), pull.copy(), pull.afterRow(), refTo(from.homeOf(pull.replyTo())));
@@ -328,6 +334,22 @@ final class ShellNode {
                 fitting(chunk.rows().rows());
             }
             return (T) received;
+        }
+
+        private Object copyOf(Object message) {
+            try {
+                return CBOR.readValue(fitting(message), message.getClass());
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+
+        private byte[] fitting(Object message) {
+            try {
+                return fitting(CBOR.writeValueAsBytes(message));
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
         }
 
         private byte[] fitting(byte[] message) {

@@ -8,7 +8,7 @@ import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.Placements;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaRefs;
-import io.aitta.partition.ReplicaWire;
+import io.aitta.core.Sizes;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.proto.record.v1.GetOperation;
@@ -183,7 +183,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     /** The maximum size of a message. Within one node, messages are not serialized, so they have no limit. */
     private int mostBytesTo(NodeId node) {
-        return node.equals(self) ? Integer.MAX_VALUE : ReplicaWire.MESSAGE_BYTES;
+        return node.equals(self) ? Integer.MAX_VALUE : Sizes.MESSAGE;
     }
 
     private interface Sender {

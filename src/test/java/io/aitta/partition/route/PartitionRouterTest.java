@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.Sizes;
 import io.aitta.partition.FakePlacements;
 import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.FakeStore;
@@ -22,7 +23,6 @@ import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.partition.Replica;
-import io.aitta.partition.ReplicaWire;
 import io.aitta.partition.Statuses;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
@@ -208,7 +208,7 @@ class PartitionRouterTest {
     @Test
     void whatIsTooLargeForOneMessageIsDividedInOrder() {
         placements.primary = Optional.of(N2);
-        var large = new byte[ReplicaWire.MESSAGE_BYTES / 2];
+        var large = new byte[Sizes.MESSAGE / 2];
         router.writeAll(
                 PARTITION, List.of(large, key("a"), large, key("b")), Acknowledgement.QUORUM, deadline(LONG), answers);
         var first = remote.get(N2).expectMessageClass(Replica.Write.class);

@@ -471,7 +471,7 @@ final class Node implements AutoCloseable {
     private NodeInfo info(int grpcPort, int httpPort) {
         var node = settings.node();
         var address = Cluster.get(system).selfMember().address();
-        return NodeInfo.told(
+        return NodeInfo.unregistered(
                 self,
                 directory.identity().incarnation(),
                 node.host(),

@@ -44,7 +44,7 @@ final class TopologyPlacements implements Placements {
         this.cluster = cluster;
     }
 
-    /** @param now has been forced to disk */
+    /** Uses a new record of the cluster. The caller must have forced the record to disk. */
     void clusterChanged(KnownCluster now) {
         cluster = Optional.of(now);
     }

@@ -54,7 +54,9 @@ record NodeService(OrderSender orders, TopologyView view, TopologySource message
                 .build());
     }
 
-    /** The nodes that were removed last, the newest at the end, without those whose id is in {@code now} again. */
+    /**
+     * Returns the most recently removed nodes, the newest last. A node is left out if a node in {@code now} has its id.
+     */
     static List<Node> removedNodes(Topology topology, io.aitta.proto.v1.Topology now) {
         // The topology lists removed data directories. Several of them may have had the same node id, and a present
         // node may have it too.

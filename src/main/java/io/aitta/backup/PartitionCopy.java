@@ -17,7 +17,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Copies partitions into files. If reading fails, it starts again from the beginning while this may help. Thread-safe.
+ * Copies partitions into files. If reading fails and a retry can help, it reads the partition again from the beginning.
+ * Thread-safe.
  */
 final class PartitionCopy {
     /**

@@ -79,8 +79,11 @@ final class ReplayedRows implements AutoCloseable {
                 database.delete(unlogged, row);
             }
         }
-        // A file with all data describes a hash in the same way.
-        put(event.toBuilder().setKind(Event.Kind.KIND_EXPIRY_CHANGED).clearFields().build());
+        // Store the hash's key as an EXPIRY_CHANGED event without fields, as a file with all data does.
+        put(event.toBuilder()
+                .setKind(Event.Kind.KIND_EXPIRY_CHANGED)
+                .clearFields()
+                .build());
     }
 
     void removeRange(KeySpan span) throws RocksDBException {

@@ -34,7 +34,8 @@ final class KeySpace {
     long choose(RandomGenerator random) {
         long keys = distribution == Distribution.LATEST ? existing : zipf.ranks();
         Zipf ranks = zipf;
-        // Another thread may have replaced the ranks, and ranks for more keys would lie beyond the end.
+        // The distribution must be for exactly this number of keys. Another thread may have built one for more keys,
+        // which could choose a key that is out of range here.
         if (ranks.ranks() != keys) {
             ranks = new Zipf(keys);
             zipf = ranks;

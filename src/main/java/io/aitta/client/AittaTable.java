@@ -257,7 +257,7 @@ public final class AittaTable {
     }
 
     /**
-     * Removes many keys, in any partitions. Each removal is atomic, all together are not. The call as a whole fails
+     * Removes many keys, in any partitions. Some removals may fail while others succeed. The call as a whole fails
      * only if there is no outcome for any key.
      *
      * @return an outcome for each key, in the same order

@@ -31,11 +31,14 @@ import java.util.function.Supplier;
 final class Calls {
     private static final long FIRST_BACKOFF_MILLIS = 20;
     private static final long LAST_BACKOFF_MILLIS = 500;
-    /** The minimum timeout of an attempt. Most get half of the time left, so that a silent node cannot use it all. */
-    private static final long SHORTEST_TRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    /**
+     * The minimum timeout of an attempt. Most attempts get half of the remaining time, so that a silent node cannot use
+     * all of it.
+     */
+    private static final long MIN_ATTEMPT_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     /** With less time left there is no further attempt. It would time out and hide the error of the attempt before. */
-    private static final long LEAST_TRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long MIN_TIME_LEFT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
 
@@ -47,7 +50,9 @@ final class Calls {
     private final SeenPositions seen = new SeenPositions(SeenPositions.MAX_POSITIONS);
     private final AtomicBoolean begun = new AtomicBoolean();
     private final AtomicBoolean refreshing = new AtomicBoolean();
-    /** The newest epoch of a table in any reply. Until the router has it, tables may have other partitions than it knows. */
+    /**
+     * The newest epoch of a table in any reply. Until the router has this epoch, its partition counts may be outdated.
+     */
     private final AtomicLong newestTableEpoch = new AtomicLong();
 
     private volatile boolean closed;
@@ -104,7 +109,8 @@ final class Calls {
     /** Returns whether a read may be a SESSION read. An unknown default of the table may be SESSION. */
     private boolean followsPositions(String table, Consistency consistency) {
         ReadConsistency level = level(table, consistency);
-        return level == ReadConsistency.READ_CONSISTENCY_SESSION || level == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
+        return level == ReadConsistency.READ_CONSISTENCY_SESSION
+                || level == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED;
     }
 
     /** Returns the table's default if the read does not ask for a consistency; UNSPECIFIED if that is unknown. */
@@ -245,8 +251,8 @@ final class Calls {
             if (call.idempotency == IdempotencyLevel.IDEMPOTENCY_UNKNOWN) {
                 return Duration.ofNanos(left);
             }
-            long some = router.stats().isAnswering(node) ? left / 2 : SHORTEST_TRY_NANOS * tries;
-            return Duration.ofNanos(Math.min(left, Math.max(SHORTEST_TRY_NANOS, Math.min(some, left / 2))));
+            long some = router.stats().isAnswering(node) ? left / 2 : MIN_ATTEMPT_TIMEOUT_NANOS * tries;
+            return Duration.ofNanos(Math.min(left, Math.max(MIN_ATTEMPT_TIMEOUT_NANOS, Math.min(some, left / 2))));
         }
 
         /** Creates the set only when it is needed, because most calls succeed at the first attempt. */
@@ -290,7 +296,7 @@ final class Calls {
                 return;
             }
             boolean safe = call.idempotency != IdempotencyLevel.IDEMPOTENCY_UNKNOWN || !doubted;
-            // If one partition has forgotten the session, another try in it cannot finish the write either.
+            // If one partition has forgotten the session, a retry in the same session cannot finish the write.
             boolean isForgotten = isSessionOver && error instanceof OutcomeUnknown;
             if (error.retryAfter().isEmpty() || isForgotten || !safe) {
                 giveUp(error);
@@ -303,7 +309,7 @@ final class Calls {
                             error.retryAfter().get().toMillis(),
                             backoffMillis(FIRST_BACKOFF_MILLIS, LAST_BACKOFF_MILLIS, tries - 1));
             long left = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(delay);
-            if (left < LEAST_TRY_NANOS || !elsewhere && !budget.take(System.nanoTime())) {
+            if (left < MIN_TIME_LEFT_NANOS || !elsewhere && !budget.take(System.nanoTime())) {
                 giveUp(error);
                 return;
             }

@@ -8,6 +8,6 @@ import java.util.Optional;
  * @param applied whether the condition held. If not, nothing was removed
  * @param existed whether there was a value before
  * @param version the version of the key now; 0 if it has no value
- * @param previous the value before, if {@link DeleteOptions#returningPrevious} asked for it and there was one
+ * @param previous the previous value, if {@link DeleteOptions#returningPrevious} asked for it and there was one
  */
 public record DeleteResult(boolean applied, boolean existed, long version, Optional<VersionedValue> previous) {}

@@ -32,9 +32,10 @@ public final class Sizes {
     public static final int ENTRY_CHANGES = 640 << 10;
 
     /**
-     * The maximum size of old values that the operations of a log entry need, because all of them are in memory at the same time.
-     * Also the maximum size of hashes that they read, because every replica waits for this; the last operation may read the same
-     * amount in addition. Operations beyond these limits are refused.
+     * The maximum bytes that the operations of one log entry may read. The limit applies to old values, because all of
+     * them are in memory at the same time. It also applies to hashes, because every replica waits while it reads them.
+     * For hashes, the last operation may exceed the limit by the same amount again. Operations beyond these limits are
+     * refused.
      */
     public static final int ENTRY_READS = 16 << 20;
 

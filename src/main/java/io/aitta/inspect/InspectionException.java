@@ -19,7 +19,7 @@ public final class InspectionException extends RuntimeException {
         return new InspectionException(message, true);
     }
 
-    /** Whether a running node uses the directory. Otherwise it has no data to inspect. */
+    /** True if a running node uses the directory; false if the directory has no data to inspect. */
     public boolean isInUse() {
         return inUse;
     }

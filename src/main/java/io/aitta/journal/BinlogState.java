@@ -51,7 +51,7 @@ public final class BinlogState {
         return this;
     }
 
-    /** The journal row from which the entry can be read, with what follows it. */
+    /** The journal row at which to start reading to get this entry and the later ones. */
     public long rowOf(LogIndex index) {
         return rows.rowOf(index);
     }

@@ -24,7 +24,7 @@ public final class RequestMetrics {
         OTHER
     }
 
-    /** The maximum number of reasons with a label. There are fewer, so more would be a bug. */
+    /** The maximum number of reasons with a label. The API has fewer reasons, so only a bug can reach this limit. */
     private static final int MAX_REASONS = 200;
 
     private final MeterRegistry registry;
@@ -86,7 +86,7 @@ public final class RequestMetrics {
     /**
      * The totals since the node started.
      *
-     * @param reads by bucket of {@link Latency}, as are the writes
+     * @param reads the number of reads in each bucket of {@link Latency}; {@code writes} has the same layout
      */
     record Totals(long[] reads, long[] writes, long failures) {}
 

@@ -344,7 +344,8 @@ final class Active extends Phase {
     }
 
     /**
-     * Refuses a change. If an earlier orchestrator got it too, that one may still write it until a newer epoch exists.
+     * Refuses a change. If the request was sent before and this orchestrator has not written an epoch yet, the answer
+     * is that the outcome is unknown: an earlier orchestrator may still write the change.
      */
     private void refuse(Waiting waiting, String reason, String message) {
         boolean mayHaveHappened = !hasWritten && waiting.change().asking().again();

@@ -146,7 +146,7 @@ public final class MajorityDowning extends DowningProvider {
                     members.put(member.uniqueAddress(), member);
                 }
             }
-            var lost = links.without(
+            var lost = links.nodesToRemove(
                     members.keySet(), (a, b) -> Member.ageOrdering().compare(members.get(a), members.get(b)));
             if (lost.isEmpty()) {
                 return;

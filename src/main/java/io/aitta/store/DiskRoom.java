@@ -8,7 +8,7 @@ public enum DiskRoom {
     /** So little that the next write may fail. */
     NONE;
 
-    /** The free space must exceed the reserve by the reserve divided by this number before the level is {@link #ENOUGH} again. */
+    /** The level returns to {@link #ENOUGH} only when the free space is at least {@code reserve + reserve / MARGIN}. */
     private static final int MARGIN = 4;
 
     /**

@@ -56,7 +56,7 @@ public final class NativeLibrary {
                 failures.get(directory));
     }
 
-    /** The reason without the path, which Java puts before it twice. */
+    /** Returns the reason of a failure. Java's message begins with the library's path, twice; this part is removed. */
     private static String reason(Throwable failure) {
         String message = String.valueOf(failure.getMessage());
         return message.substring(message.lastIndexOf(": ") + 1).strip();

@@ -26,7 +26,7 @@ public final class Reclaimer {
     private final RocksDB db;
     private final CompactRangeOptions options = new CompactRangeOptions()
             .setExclusiveManualCompaction(false)
-            // A bare range tombstone must not be moved down unmerged.
+            // Otherwise RocksDB could move a file with only a range tombstone to the last level without compacting it.
             .setBottommostLevelCompaction(CompactRangeOptions.BottommostLevelCompaction.kForceOptimized);
     /** Skips files that only have rows in use. */
     private final CompactRangeOptions optionsOfAll = new CompactRangeOptions().setExclusiveManualCompaction(false);

@@ -28,8 +28,9 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The rows of one replica in RocksDB. Data and mark are written in one write batch. The mark names the generation of the valid
- * rows. A full copy is written under the next generation, and becomes valid when one write batch changes the mark.
+ * The rows of one replica in RocksDB. The mark ({@code ReplicaMark}) holds the applied index and the generation of the
+ * valid rows. It is written in the same write batch as the data. A full copy is written under the next generation, and
+ * becomes valid when one write batch changes the mark.
  *
  * <p>One thread applies entries and writes copies, any thread reads. Only {@link Copy#install} and {@link #drop} remove rows
  * that readers may use. They hold the write lock for that moment, and a read that overlaps with them is repeated.
@@ -95,7 +96,7 @@ final class RocksReplica implements ReplicaStore {
         }
     };
 
-    /** Called inside the gate. Removes what an unfinished staging left. */
+    /** Removes the rows that an unfinished full copy has left. The caller must be inside the {@link Gate}. */
     RocksReplica(PartitionId partition, int slot, Engine engine, Set<RowSnapshot> openSnapshots)
             throws RocksDBException {
         this.partition = partition;
@@ -154,8 +155,8 @@ final class RocksReplica implements ReplicaStore {
         try (var rows = new WriteBatch()) {
             for (KeySpan span : effects.removals()) {
                 if (!span.isEmpty()) {
-                    // This writes a single row, however much is removed. Reads must check all such rows until they
-                    // are compacted, so they suit a few large spans, not many small ones.
+                    // This writes one range tombstone, however much is removed. Reads check every tombstone until it is
+                    // compacted, so use this for a few large spans, not for many small ones.
                     rows.deleteRange(
                             RowKeys.row(slot, generation, RowKeys.VALUE, span.from()),
                             RowKeys.valuesEnd(slot, generation, span));
@@ -276,9 +277,9 @@ final class RocksReplica implements ReplicaStore {
     }
 
     /**
-     * Answers gets of fields, and gets without the value, one after the other. So only one value is in memory at a time. All
-     * rows are read as of one moment. The RocksDB snapshot does not protect rows whose files are removed, but {@link #reading}
-     * then repeats the read.
+     * Answers get operations that ask for hash fields or leave out the value. They run one after the other, so only one
+     * value is in memory at a time. All rows are read as of one moment. The RocksDB snapshot does not protect rows
+     * whose files are removed, but {@link #reading} then repeats the read.
      */
     private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis) throws RocksDBException {
         int generation = mark.getGeneration();

@@ -356,7 +356,7 @@ class ReplicaServiceTest {
     }
 
     private static NodeInfo node(String id, String zone) {
-        return NodeInfo.told(new NodeId(id), "i-" + id, "h", 1, 2, 3, zone, 1);
+        return NodeInfo.unregistered(new NodeId(id), "i-" + id, "h", 1, 2, 3, zone, 1);
     }
 
     @Test

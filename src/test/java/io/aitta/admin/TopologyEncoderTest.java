@@ -58,7 +58,8 @@ class TopologyEncoderTest {
         });
         assertThat(second.getNodesList().stream().mapToInt(Node::getLearners).sum())
                 .isEqualTo(1);
-        assertThat(second).isEqualTo(new TopologyEncoder().encode(after, node -> NodeState.NODE_STATE_UP, List.of(), "n001"));
+        assertThat(second)
+                .isEqualTo(new TopologyEncoder().encode(after, node -> NodeState.NODE_STATE_UP, List.of(), "n001"));
     }
 
     @Test
@@ -142,7 +143,7 @@ class TopologyEncoderTest {
         var infos = new ArrayList<NodeInfo>();
         for (int i = 1; i <= nodes; i++) {
             var id = new NodeId(String.format("n%03d", i));
-            infos.add(NodeInfo.told(id, "incarnation-" + i, "10.0.0." + i, 7400, 7401, 7402, "z" + i, 1)
+            infos.add(NodeInfo.unregistered(id, "incarnation-" + i, "10.0.0." + i, 7400, 7401, 7402, "z" + i, 1)
                     .withRegisteredEpoch(new Epoch(1)));
         }
         var placed = new HashMap<TableInfo, List<PartitionInfo>>();

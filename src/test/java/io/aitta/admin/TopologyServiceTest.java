@@ -43,7 +43,7 @@ class TopologyServiceTest {
     private static final PartitionId USERS = new PartitionId("users", 1, 3);
     private static final NodeId N1 = new NodeId("n1");
     private static final NodeId N2 = new NodeId("n2");
-    private static final NodeInfo NODE = NodeInfo.told(N1, "x", "host-1", 7400, 7401, 7402, "west", 2);
+    private static final NodeInfo NODE = NodeInfo.unregistered(N1, "x", "host-1", 7400, 7401, 7402, "west", 2);
 
     /** Topology events, each with the sentence that describes it. */
     private static final Map<TopologyEvent, String> WORDS = new LinkedHashMap<>();

@@ -49,7 +49,8 @@ class MajorityDowningTest {
                 new Epoch(1),
                 "c",
                 IntStream.rangeClosed(1, nodes)
-                        .mapToObj(i -> NodeInfo.told(new NodeId("n" + i), "i", "host", 7400 + i, 7401, 7402, "z", 1))
+                        .mapToObj(i ->
+                                NodeInfo.unregistered(new NodeId("n" + i), "i", "host", 7400 + i, 7401, 7402, "z", 1))
                         .toList(),
                 Map.of(
                         new TableInfo(PartitionId.META.table(), Epoch.ZERO, 1, 3, true),

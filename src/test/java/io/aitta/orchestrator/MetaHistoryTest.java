@@ -49,7 +49,8 @@ class MetaHistoryTest {
                 Topology.EMPTY,
                 List.of(
                         new TopologyEvent.ClusterFounded("c"),
-                        new TopologyEvent.NodeRegistered(NodeInfo.told(node, "i", "h", 7400, 7401, 7402, "z", 1))));
+                        new TopologyEvent.NodeRegistered(
+                                NodeInfo.unregistered(node, "i", "h", 7400, 7401, 7402, "z", 1))));
         int number = 0;
         while (topology.epoch().value() < 2 * MetaStore.SNAPSHOT_EVERY + 1) {
             var created = new ArrayList<TopologyEvent>();

@@ -284,7 +284,7 @@ class OrchestratorClusterTest {
             clusterFile = new ClusterFile(dataDir);
             view = TopologyView.start(kit.system(), clusterFile);
             states = ClusterNodeStates.start(kit.system());
-            var info = NodeInfo.told(new NodeId(name), "i-" + name, "127.0.0.1", 1, 2, 3, "z", 1);
+            var info = NodeInfo.unregistered(new NodeId(name), "i-" + name, "127.0.0.1", 1, 2, 3, "z", 1);
             client = Orchestrator.start(
                     kit.system(),
                     OrchestratorSettings.from(config),

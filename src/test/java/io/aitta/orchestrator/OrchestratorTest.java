@@ -193,7 +193,7 @@ class OrchestratorTest {
         nextWelcomeOf(cluster);
         awaitEpoch(2);
         for (String id : List.of("n1", "n2")) {
-            var wiped = NodeInfo.told(new NodeId(id), "fresh", "h", 1, 2, 3, "z", 1);
+            var wiped = NodeInfo.unregistered(new NodeId(id), "fresh", "h", 1, 2, 3, "z", 1);
             orchestrator.tell(new Hello(wiped, FakeStates.addressOf(id), Optional.empty(), registrar.getRef()));
             assertThat(rejection().reason()).isEqualTo("NODE_ID_IN_USE");
         }
@@ -220,7 +220,7 @@ class OrchestratorTest {
         KnownCluster cluster = welcome();
         awaitEpoch(1);
         states.with("n1", NodeState.UNREACHABLE).with("n1", "pekko://aitta@elsewhere:9999", NodeState.UP);
-        var moved = NodeInfo.told(new NodeId("n1"), "i-n1", "elsewhere", 1, 2, 3, "z", 1);
+        var moved = NodeInfo.unregistered(new NodeId("n1"), "i-n1", "elsewhere", 1, 2, 3, "z", 1);
         orchestrator.tell(new Hello(moved, "pekko://aitta@elsewhere:9999", Optional.of(cluster), registrar.getRef()));
         nextWelcomeOf(cluster);
         assertThat(awaitEpoch(2).node(new NodeId("n1")).orElseThrow().host()).isEqualTo("elsewhere");
@@ -905,6 +905,6 @@ class OrchestratorTest {
     }
 
     static NodeInfo node(String name) {
-        return NodeInfo.told(new NodeId(name), "i-" + name, name, 7400, 7401, 7402, "z", 1);
+        return NodeInfo.unregistered(new NodeId(name), "i-" + name, name, 7400, 7401, 7402, "z", 1);
     }
 }

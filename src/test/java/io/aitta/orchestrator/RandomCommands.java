@@ -119,7 +119,8 @@ final class RandomCommands {
 
     private NodeInfo newcomer() {
         String name = "n" + random.nextInt(9);
-        return NodeInfo.told(new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4));
+        return NodeInfo.unregistered(
+                new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4));
     }
 
     private NodeId node() {

@@ -182,7 +182,7 @@ class TopologyCodecTest {
     private static Topology largeTopology() {
         var nodes = new ArrayList<NodeInfo>();
         for (int number = 0; number < 50; number++) {
-            nodes.add(NodeInfo.told(
+            nodes.add(NodeInfo.unregistered(
                     new NodeId("node-" + number),
                     "6fd52a45-3f8c-4a30-9d31-0c8c2b1d7c" + (10 + number),
                     "node-" + number + ".example.org",
@@ -438,7 +438,7 @@ class TopologyCodecTest {
     }
 
     private static NodeInfo node(String id, int weight) {
-        return NodeInfo.told(new NodeId(id), "i-" + id, "h", 7400, 7401, 7402, "z", weight)
+        return NodeInfo.unregistered(new NodeId(id), "i-" + id, "h", 7400, 7401, 7402, "z", weight)
                 .withRegisteredEpoch(new Epoch(3));
     }
 }

@@ -114,7 +114,7 @@ class TopologyHistoryPropertyTest {
     private static Topology founded() {
         var nodes = new ArrayList<NodeInfo>();
         for (int number = 0; number < 5; number++) {
-            nodes.add(NodeInfo.told(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1));
+            nodes.add(NodeInfo.unregistered(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1));
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
         var first = new Order.CreateTable("t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);

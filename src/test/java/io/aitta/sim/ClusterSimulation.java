@@ -134,7 +134,7 @@ final class ClusterSimulation {
 
     NodeInfo info(int number) {
         var id = new NodeId("n" + number);
-        return NodeInfo.told(id, "i-" + id, "h", 1, 2, 3, "z" + number % 2, 1 + number % 3);
+        return NodeInfo.unregistered(id, "i-" + id, "h", 1, 2, 3, "z" + number % 2, 1 + number % 3);
     }
 
     private void begin() {

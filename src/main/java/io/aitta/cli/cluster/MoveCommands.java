@@ -159,7 +159,7 @@ final class MoveCommands {
                 "Moves a replica of a partition from one node to another.",
                 "TO gets a full copy as a learner and catches up with the primary. Writes are throttled for "
                         + "the last part of this (SLOWDOWN). Then it gets a vote, and becomes primary if FROM was "
-                        + "(STUCK: requests wait for some milliseconds). At last the replica on FROM is deleted. "
+                        + "(STUCK: requests wait for some milliseconds). Finally the replica on FROM is deleted. "
                         + "Clients get no errors, and any node may fail at any step.",
                 "Automatic balancing does not undo this; 'aitta rebalance' can. If the table is named "
                         + "'cancel', put '--' before it."
@@ -279,7 +279,8 @@ final class MoveCommands {
             }
             print(() -> "", () -> Json.of(answer));
             throw CommandFailed.notFound("not done within " + Durations.shown(common().timeout())
-                    + ", but it goes on; 'aitta partition describe " + table + " " + partition + "' shows when it is");
+                    + ", but it goes on; 'aitta partition describe " + table + " " + partition
+                    + "' shows its progress");
         }
     }
 }

@@ -1,6 +1,6 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.cli.text.Painting;
+import io.aitta.cli.text.ProgressLines;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
 import java.io.PrintStream;
@@ -81,7 +81,7 @@ final class MovesProgress {
         if (underWay.size() > MAX_ROWS) {
             block.append("and ").append(underWay.size() - MAX_ROWS).append(" more\n");
         }
-        to.print(Painting.over(painted, text.append(block).toString()));
-        painted = Painting.lines(block.toString());
+        to.print(ProgressLines.over(painted, text.append(block).toString()));
+        painted = ProgressLines.lines(block.toString());
     }
 }

@@ -5,7 +5,7 @@ import static io.aitta.cli.text.Json.word;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
-import io.aitta.cli.text.Painting;
+import io.aitta.cli.text.ProgressLines;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
@@ -29,7 +29,7 @@ final class MovesReport {
 
     static boolean isOver(Migration migration) {
         return switch (migration.getPhase()) {
-            case DONE, CANCELLED, FAILED -> true;
+            case MIGRATION_PHASE_DONE, MIGRATION_PHASE_CANCELLED, MIGRATION_PHASE_FAILED -> true;
             default -> false;
         };
     }
@@ -134,7 +134,7 @@ final class MovesReport {
     }
 
     private static String bar(Migration migration) {
-        return Painting.bar(migration.getPercent(), BAR);
+        return ProgressLines.bar(migration.getPercent(), BAR);
     }
 
     private static String copied(Migration migration) {

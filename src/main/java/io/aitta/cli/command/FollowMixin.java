@@ -1,6 +1,6 @@
 package io.aitta.cli.command;
 
-import io.aitta.cli.text.Painting;
+import io.aitta.cli.text.ProgressLines;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -51,7 +51,7 @@ public final class FollowMixin {
             return;
         }
         boolean over = command.io().terminal() && !command.json();
-        command.printText(over ? Painting.over(Painting.lines(shown), text) : text);
+        command.printText(over ? ProgressLines.over(ProgressLines.lines(shown), text) : text);
         command.io().out().flush();
         shown = text;
     }

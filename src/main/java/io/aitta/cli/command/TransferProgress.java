@@ -1,6 +1,6 @@
 package io.aitta.cli.command;
 
-import io.aitta.cli.text.Painting;
+import io.aitta.cli.text.ProgressLines;
 import java.io.PrintStream;
 import java.util.Locale;
 import picocli.CommandLine.Option;
@@ -39,7 +39,7 @@ public final class TransferProgress implements AutoCloseable {
         long now = System.nanoTime();
         if (shown && now - last >= (terminal ? EVERY_NANOS : 5 * EVERY_NANOS)) {
             last = now;
-            print(all == 0 ? "" : Painting.bar(done * 100 / all, BAR) + " ", rows, bytes, false);
+            print(all == 0 ? "" : ProgressLines.bar(done * 100 / all, BAR) + " ", rows, bytes, false);
         }
     }
 

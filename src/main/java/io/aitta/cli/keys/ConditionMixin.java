@@ -31,7 +31,7 @@ final class ConditionMixin {
     @Option(names = "--if-value", paramLabel = "V", description = "Only if the key has this value, as UTF-8.")
     private String value;
 
-    @Option(names = "--previous", description = "Also print the value before.")
+    @Option(names = "--previous", description = "Also print the previous value.")
     private boolean previous;
 
     /** Returns the condition; empty if none was given. */
@@ -82,7 +82,7 @@ final class ConditionMixin {
      *
      * @param done the line for a write that was applied
      * @param json has {@code key}, {@code applied} and the {@code version} of the key
-     * @param before the value before, if it was asked for
+     * @param before the previous value, if it was asked for
      */
     int report(CliCommand command, String done, ObjectNode json, Optional<VersionedValue> before) {
         boolean applied = json.get("applied").booleanValue();

@@ -182,8 +182,8 @@ final class ManyKeyCommands {
             name = "mset",
             description = {
                 "Stores many values.",
-                "Prints OK when a majority of the replicas has each value on disk. Each entry is atomic, all "
-                        + "together are not: stderr names those that failed, and the exit code is that of the worst "
+                "Prints OK when a majority of the replicas has each value on disk. Some entries may fail while others "
+                        + "succeed: stderr names those that failed, and the exit code is that of the worst "
                         + "failure."
             },
             footerHeading =
@@ -243,7 +243,7 @@ final class ManyKeyCommands {
             name = "mdel",
             description = {
                 "Removes many keys in one request.",
-                "Prints the number of keys that existed. Each removal is atomic, all together are not: "
+                "Prints the number of keys that existed. Some removals may fail while others succeed: "
                         + "stderr names those that failed. If a key does not exist, the exit code is 1."
             },
             footerHeading =

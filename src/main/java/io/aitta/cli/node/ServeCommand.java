@@ -117,7 +117,7 @@ public final class ServeCommand implements Callable<Integer> {
     public Integer call() {
         ServeOptions options = options();
         if (stopWith != null) {
-            followToTheEnd(stopWith);
+            stopWithProcess(stopWith);
         }
         return Main.run(options);
     }
@@ -173,7 +173,7 @@ public final class ServeCommand implements Callable<Integer> {
     }
 
     /** Stops this node when the quickstart that started it is gone. A killed quickstart cannot stop its nodes. */
-    private static void followToTheEnd(long pid) {
+    private static void stopWithProcess(long pid) {
         ProcessHandle.of(pid)
                 .orElseThrow(() -> CommandFailed.badInput("--stop-with: there is no process " + pid))
                 .onExit()

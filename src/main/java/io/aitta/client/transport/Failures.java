@@ -27,7 +27,7 @@ import java.util.Set;
 public final class Failures {
     private static final String OUTCOME_UNKNOWN = "OUTCOME_UNKNOWN";
     /** Temporary refusals. A retry can succeed: the queue gets shorter, or the retry acknowledges earlier answers. */
-    private static final Set<String> PASSING = Set.of("OVERLOADED", "SESSION_FULL");
+    private static final Set<String> TEMPORARY = Set.of("OVERLOADED", "SESSION_FULL");
 
     private Failures() {}
 
@@ -58,7 +58,7 @@ public final class Failures {
         Duration retryAfter = error.hasRetryMillis() ? Duration.ofMillis(error.getRetryMillis()) : null;
         Kind kind = refusalKind(code);
         if (kind != null) {
-            Duration pause = retryAfter == null && PASSING.contains(reason) ? Duration.ZERO : retryAfter;
+            Duration pause = retryAfter == null && TEMPORARY.contains(reason) ? Duration.ZERO : retryAfter;
             return new Refused(kind, reason, said, pause, error.getMetadataMap(), cause);
         }
         boolean isLate = code == Status.Code.DEADLINE_EXCEEDED;
@@ -110,15 +110,15 @@ public final class Failures {
     public static AittaException of(KeyError error) {
         String message = error.getMessage().isEmpty() ? error.getReason() : error.getMessage();
         return switch (error.getKind()) {
-            case REFUSED ->
+            case KIND_REFUSED ->
                 new Refused(
                         kindOf(error.getReason()),
                         error.getReason(),
                         message,
-                        PASSING.contains(error.getReason()) ? Duration.ZERO : null,
+                        TEMPORARY.contains(error.getReason()) ? Duration.ZERO : null,
                         Map.of(),
                         null);
-            case UNAVAILABLE -> new Unavailable(error.getReason(), message);
+            case KIND_UNAVAILABLE -> new Unavailable(error.getReason(), message);
             default -> new OutcomeUnknown(message);
         };
     }

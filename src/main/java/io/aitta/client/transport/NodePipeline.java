@@ -105,7 +105,8 @@ final class NodePipeline {
         if (open != null) {
             open.sweep(nowNanos);
         }
-        // A call moves from the queue to the writer, then to the calls in flight. This order misses none.
+        // A call moves from the queue to the writer, then to the calls in flight. Checking these places in the same
+        // order cannot miss a call.
         if (!waiting.isEmpty() || writing.get() != 0) {
             return true;
         }

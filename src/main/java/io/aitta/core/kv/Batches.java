@@ -25,10 +25,10 @@ public final class Batches {
     /** From this record version on, operations of any kind are refused if the batch needs too many bytes of old values. */
     private static final int BOUNDS_READS = 3;
 
-    /** The tag and the longest length before each operation. */
+    /** The maximum bytes before each operation: its protobuf tag and its length. */
     private static final int OVERHEAD_PER_OPERATION = 1 + 5;
 
-    /** Version and the longest timestamp with their tags. */
+    /** The maximum bytes of a batch's version and timestamp, including their protobuf tags. */
     private static final int OVERHEAD_PER_BATCH = 2 + 11;
 
     private Batches() {}

@@ -14,7 +14,7 @@ final class HashDraft implements HashFields {
     private final TreeMap<ByteString, Optional<ByteString>> writes =
             new TreeMap<>(ByteString.unsignedLexicographicalComparator());
 
-    /** @param stored null: there are none, or they are replaced */
+    /** @param stored the stored fields; null if there are none, or if the draft replaces them all */
     HashDraft(HashFields stored) {
         this.stored = stored;
     }

@@ -14,8 +14,8 @@ public final class Log {
     public record Run(LogIndex first, LogIndex last, Term term, long bytes) {}
 
     /**
-     * The maximum number of entries that are kept before a checkpoint. The checkpoint lists their rows, and must fit one
-     * row of the binlog itself.
+     * The maximum number of entries up to a checkpoint's index that stay in the log. The checkpoint lists their rows,
+     * and must fit one row of the binlog itself.
      */
     private static final int MAX_KEPT = 100_000;
 
@@ -131,8 +131,8 @@ public final class Log {
     }
 
     /**
-     * The earliest index such that the entries from it up to {@code index} have at most {@code bytes}, and are no more than
-     * {@link #MAX_KEPT}; above the base.
+     * Returns the first entry to keep at a checkpoint at {@code index}. Counting back from {@code index}, at most
+     * {@code bytes} and {@link #MAX_KEPT} entries are kept. The result is above the base.
      */
     LogIndex keepFrom(LogIndex index, long bytes) {
         long left = bytes;

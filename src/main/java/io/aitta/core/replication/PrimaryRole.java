@@ -91,9 +91,9 @@ final class PrimaryRole {
                     ? old.withLearner(node)
                     : change instanceof Input.Change.Promote ? old.promoted(node) : old.without(node);
             if (mayAppend(changed, step)) {
-                // A removed node must not learn of its removal: it may have the longest log, and could prevent
-                // elections without standing itself. But it gets the commit index, because it may wait for entries that
-                // it has proposed.
+                // A removed node must not learn of its removal: it may have the longest log, and could then block
+                // elections while it is no longer a candidate itself. But it gets the commit index, because it may wait
+                // for entries that it has proposed.
                 peers.values().stream()
                         .filter(peer -> !changed.contains(peer.node) && isOnTheWay(peer))
                         .forEach(peer -> sendEmptyAppend(peer, step.early(), now));
@@ -117,7 +117,8 @@ final class PrimaryRole {
     }
 
     /**
-     * Whether a peer lacks at most what may be in flight. A full window counts as near unless its entries are large.
+     * Whether a peer has almost caught up: it lacks at most {@code maxUncommitted} entries, and their bytes fit into
+     * {@link #NEAR_MESSAGES} messages.
      */
     private boolean isNear(Progress peer) {
         return peer.mode != Progress.Mode.SNAPSHOT
@@ -353,8 +354,8 @@ final class PrimaryRole {
     }
 
     /**
-     * Whether a peer needs a copy. A peer whose log was longer than this one was given up in a recovery, and cannot
-     * know it.
+     * Whether a peer needs a copy. It does if it rejects with index 0, or if its log is longer than the primary's. A
+     * longer log means that a forced recovery has dropped the peer, which the peer cannot detect by itself.
      */
     private boolean wantsCopy(PeerMessage.AppendReply rejection) {
         return rejection.index().equals(LogIndex.ZERO)

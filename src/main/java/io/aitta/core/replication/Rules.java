@@ -39,7 +39,10 @@ public class Rules {
         return !lastOfLog.isOfEarlierEraThan(term);
     }
 
-    /** Raft 6.4.1: a voter that has acknowledged a primary helps no other before the lease it gave has run out. */
+    /**
+     * Raft 6.4.1: a voter that has acknowledged a primary supports no other candidate until that primary's lease has
+     * expired.
+     */
     protected boolean promiseBinds(long promiseUntilNanos, long nowNanos) {
         return nowNanos < promiseUntilNanos;
     }
@@ -59,15 +62,19 @@ public class Rules {
     }
 
     /**
-     * Raft 3.6.3: an elected primary has every committed entry. If disks were restored, a majority may lack an entry and elect
-     * one of its own. So a voter that knows of a committed entry does not vote for a candidate that cannot have it.
+     * Raft 3.6.3: an elected primary has every committed entry. If disks were restored, a majority may lack a committed
+     * entry, and could elect a replica without it. So a voter refuses a candidate whose log ends before an entry that
+     * the voter knows to be committed.
      */
     protected boolean mayHold(Term lastTerm, LogIndex lastIndex, Term committedTerm, LogIndex committed) {
         int byTerm = lastTerm.compareTo(committedTerm);
         return byTerm > 0 || byTerm == 0 && lastIndex.compareTo(committed) >= 0;
     }
 
-    /** Raft 3.5, the log matching property: entries may follow only the entry that they follow at the primary. */
+    /**
+     * Raft 3.5, the log matching property: a replica appends entries only if the entry before them has the same term as
+     * at the primary.
+     */
     protected boolean agrees(Log log, LogIndex previousIndex, Term previousTerm) {
         return log.termAt(previousIndex).equals(previousTerm);
     }
@@ -83,14 +90,14 @@ public class Rules {
     }
 
     /**
-     * Raft 4.1 with the correction of 2015: no change before the last one is committed, nor before an entry of the
-     * primary's own term is.
+     * Raft 4.1 with the correction of 2015: a change of membership may begin only when the previous change and an entry
+     * of the primary's own term are both committed.
      */
     protected boolean changeMayBegin(LogIndex lastChange, LogIndex termStart, LogIndex commit) {
         return !lastChange.isAfter(commit) && !termStart.isAfter(commit);
     }
 
-    /** Raft 6.4: a new primary knows what is committed only once an entry of its own term is. */
+    /** Raft 6.4: a new primary knows the commit index only after it has committed an entry of its own term. */
     protected boolean mayServe(LogIndex termStart, LogIndex commit, boolean handedOver) {
         return !termStart.isAfter(commit) && !handedOver;
     }

@@ -104,7 +104,7 @@ public record Move(
         if (isOfLearner && cause == Cause.ORDERED) {
             return after.withKeepsLearners(true);
         }
-        // The table's numbers count again, so that the planner can replace the learner that was removed.
+        // The partition follows the table's learner counts again, so the planner can replace the removed learner.
         return isOfLearner && to.isEmpty() ? after.withKeepsLearners(false) : after;
     }
 }

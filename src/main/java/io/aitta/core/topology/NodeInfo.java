@@ -11,7 +11,7 @@ import io.aitta.core.NodeId;
  * @param clusterPort port for other nodes
  * @param httpPort port for management
  * @param redisPort port for Redis clients; 0: none
- * @param ownZone in its own settings; nodes that are likely to fail together share a zone
+ * @param ownZone the zone in the node's own settings; nodes that are likely to fail together share a zone
  * @param ownWeight in its own settings, 0 to {@link #MAX_WEIGHT}: its share of replicas relative to others; 0: none
  * @param registeredEpoch the epoch in which it was registered; {@link Epoch#ZERO} before that
  * @param orders administrators' orders, which override its own settings
@@ -43,8 +43,8 @@ public record NodeInfo(
         checkPort(id, redisPort);
     }
 
-    /** A node by its own information, before it is registered, and without a port for Redis clients. */
-    public static NodeInfo told(
+    /** Creates a node as it describes itself before it is registered. The result has no Redis port. */
+    public static NodeInfo unregistered(
             NodeId id,
             String incarnation,
             String host,

@@ -66,7 +66,8 @@ public sealed interface TopologyCommand {
     record MoveEnd(long id, EndedMove.Outcome outcome, String message) {}
 
     /**
-     * Makes the replicas on {@code primary} the first in the order of preference. If one of them is not a voter, nothing changes.
+     * Sets the preferred primary of each listed partition. If any of the named replicas is not a voter, nothing
+     * changes.
      */
     record PreferPrimaries(List<Preference> preferences) implements TopologyCommand {}
 

@@ -1,5 +1,6 @@
 package io.aitta.gateway.keys;
 
+import io.aitta.core.ApiEnums;
 import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
 import io.aitta.gateway.RoutingTable.TableRoutes;
@@ -48,12 +49,12 @@ public final class ReadFreshness {
             throw Problem.inField(
                     ErrorReason.BAD_CONSISTENCY,
                     "max_staleness_millis",
-                    "a staleness limit needs the consistency EVENTUAL, but this read is " + asked
+                    "a staleness limit needs the consistency EVENTUAL, but this read is " + ApiEnums.shortName(asked)
                             + (asked == consistency ? "" : ", the table's default"));
         }
         return switch (asked) {
-            case EVENTUAL -> eventual(maxStalenessMillis);
-            case SESSION -> session(header.getSeenList(), table);
+            case READ_CONSISTENCY_EVENTUAL -> eventual(maxStalenessMillis);
+            case READ_CONSISTENCY_SESSION -> session(header.getSeenList(), table);
             default -> STRONG;
         };
     }
@@ -76,8 +77,8 @@ public final class ReadFreshness {
         Map<Integer, Long> seen = new HashMap<>();
         for (Position position : positions) {
             if (position.getTableEpoch() > table.knownEpoch()) {
-                // The client has seen a newer table of this name. Of the former one, only a primary with a lease
-                // answers.
+                // The client has seen a newer table of this name. This node still routes to the older table, so only a
+                // primary with a lease may answer.
                 return STRONG;
             }
             if (position.getTableEpoch() == table.tableEpoch() && position.getIndex() != 0) {

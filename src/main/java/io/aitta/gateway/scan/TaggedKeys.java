@@ -41,7 +41,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
     /** The maximum bytes of keys and values in a page. One more row may be in it. */
     static final int PAGE_BYTES = 256 << 10;
 
-    /** The answer to a FAST removal counts as a removed key. */
+    /** The outcome that is assumed for a FAST removal, whose real outcome is not known yet: the key existed. */
     private static final Outcome ORDERED = Outcome.newBuilder()
             .setDelete(DeleteOutcome.newBuilder().setExisted(true))
             .build();
@@ -103,7 +103,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
 
     /**
      * Removes all keys, page by page. Each key is removed only if it still has the version that the scan has seen, so later
-     * writes are kept. Each removal is atomic, all together are not.
+     * writes are kept. Some removals may fail while others succeed.
      *
      * <p>The writes have no session, because repeating them does no harm: a removal that arrives late finds another version,
      * or no key.
@@ -132,7 +132,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
 
     /** The progress of a removal. Used by one thread at a time. */
     private final class Removal {
-        /** The number of removed keys; with FAST, of ordered removals. */
+        /** The number of removed keys. With FAST, the number of removals that the primary has put into its log. */
         private long removed;
         /** The log index of the last step that removed keys; 0 if none did. */
         private long index;

@@ -91,11 +91,11 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         private final ArrayDeque<PartitionWatch> ready = new ArrayDeque<>();
 
         private long readyBytes;
-        /** Responses with one watch's changes that are not sent yet. The last one may carry the token. */
+        /** Responses with one partition's changes that are not sent yet. The last one may carry the token. */
         private final ArrayDeque<WatchResponse> parts = new ArrayDeque<>();
-        /** The number of watches whose position is not known yet. */
+        /** The number of partitions whose position is not known yet. */
         private int unplaced;
-        /** Whether some requested changes are no longer kept. Valid when the positions of all watches are known. */
+        /** Whether some requested changes are no longer kept. Valid when the positions of all partitions are known. */
         private boolean expired;
 
         private boolean tokenOwed;

@@ -117,7 +117,7 @@ public class NodeDirectory {
     /**
      * Replaces the members of the cluster.
      *
-     * @param isReachable whether the cluster's failure detector thinks so
+     * @param isReachable whether the cluster's failure detector considers a member reachable
      * @return the nodes that have joined, left or were started again, and those that became reachable or unreachable
      */
     public Set<NodeId> update(Collection<Member> members, Predicate<Member> isReachable) {

@@ -60,7 +60,7 @@ public final class PeerConnections implements AutoCloseable {
 
     private static final int CONNECT_LIMIT_MILLIS = 1_000;
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-    /** A connection that has ended may be replaced within this time before its node counts as lost. */
+    /** A node counts as lost if its connection ends and no new one is opened within this time. */
     private static final long RETURN_LIMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private static final int BUFFER_BYTES = 64 << 10;

@@ -123,7 +123,10 @@ public final class LocalScans {
         }
     }
 
-    /** Gives a snapshot back or closes it. A scan of a single page no longer needs it, because it can begin again. */
+    /**
+     * Gives a snapshot back or closes it. The snapshot of a scan with only one page is closed, because a retry can take
+     * a new one.
+     */
     private void release(Snapshot snapshot, ScanServer.Request request, Reply reply) {
         boolean goesOn =
                 reply instanceof ScanServer.Rows rows && !rows.page().snapshot().isEmpty()

@@ -2,13 +2,13 @@ package io.aitta.partition.route;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.Sizes;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.Placements;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaRefs;
-import io.aitta.core.Sizes;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.proto.record.v1.GetOperation;
@@ -53,7 +53,7 @@ public final class PartitionRouter implements PartitionAccess {
     private final Placements placements;
     private final ReplicaRefs refs;
     private final ScanRouter scans;
-    private final Map<Long, Waiting> waiting = new ConcurrentHashMap<>();
+    private final Map<Long, PendingRequest> waiting = new ConcurrentHashMap<>();
     private final AtomicLong lastCorrelation = new AtomicLong();
     /** Null until the actor was started. */
     private volatile ActorRef<Replica.Answer> actor;
@@ -115,7 +115,7 @@ public final class PartitionRouter implements PartitionAccess {
         if (operations.isEmpty()) {
             return;
         }
-        var writes = new Waiting.Writes(partition, nowNanos(), deadlineNanos, operations.size(), observer);
+        var writes = new PendingRequest.Writes(partition, nowNanos(), deadlineNanos, operations.size(), observer);
         boolean fast = acknowledgement == Acknowledgement.FAST;
         send(writes, route(partition), (group, to) -> {
             var write = new Replica.Write(group, 0, fast, writes.begunNanos, deadlineNanos, actor, 0, operations);
@@ -162,12 +162,12 @@ public final class PartitionRouter implements PartitionAccess {
                 return CompletableFuture.completedFuture(new GetAnswer.Refused(local.unreadable(failure)));
             }
         }
-        var read = new Waiting.Read(partition, nowNanos(), deadlineNanos, gets, level);
+        var read = new PendingRequest.Read(partition, nowNanos(), deadlineNanos, gets, level);
         sendRead(read);
         return read.answer;
     }
 
-    private void sendRead(Waiting.Read read) {
+    private void sendRead(PendingRequest.Read read) {
         send(
                 read,
                 routeRead(read.partition, read.level),
@@ -190,7 +190,7 @@ public final class PartitionRouter implements PartitionAccess {
         void send(long correlation, ReplicaRefs.Ref to);
     }
 
-    private void send(Waiting request, Optional<NodeId> to, Sender sender) {
+    private void send(PendingRequest request, Optional<NodeId> to, Sender sender) {
         if (request.deadlineNanos - nowNanos() <= 0) {
             refuse(request, Reason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun");
             return;
@@ -222,7 +222,7 @@ public final class PartitionRouter implements PartitionAccess {
                         "none of " + holders + ", the nodes that hold " + partition + ", can be reached from " + self);
     }
 
-    private static void refuse(Waiting request, Reason reason, String message) {
+    private static void refuse(PendingRequest request, Reason reason, String message) {
         request.refused(0, request.count(), new Refusal(reason, message));
     }
 
@@ -277,10 +277,10 @@ public final class PartitionRouter implements PartitionAccess {
         } else if (answer instanceof Replica.Ordered ordered) {
             finish(
                     ordered.ranges(),
-                    (request, range) -> request instanceof Waiting.Writes writes
+                    (request, range) -> request instanceof PendingRequest.Writes writes
                             && writes.ordered(range.first(), range.count(), ordered.index()));
         } else if (answer instanceof Replica.ReadValues values) {
-            if (waiting.remove(values.correlation()) instanceof Waiting.Read read) {
+            if (waiting.remove(values.correlation()) instanceof PendingRequest.Read read) {
                 take(read, values);
             }
         } else if (answer instanceof Replica.Refused refused) {
@@ -294,7 +294,7 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void take(Replica.Outcomes outcomes, Replica.Written written) {
-        if (waiting.get(outcomes.group()) instanceof Waiting.Writes writes) {
+        if (waiting.get(outcomes.group()) instanceof PendingRequest.Writes writes) {
             if (writes.done(outcomes.first(), outcomes.outcomes(), written.index(), written.stages())) {
                 waiting.remove(outcomes.group());
             }
@@ -302,7 +302,7 @@ public final class PartitionRouter implements PartitionAccess {
         }
     }
 
-    private void take(Waiting.Read read, Replica.ReadValues part) {
+    private void take(PendingRequest.Read read, Replica.ReadValues part) {
         if (part.strong()) {
             offerEvidence(read, part.index());
         }
@@ -314,7 +314,7 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     /** Stores evidence of freshness: everything that was committed before the request began is at or below this index. */
-    private void offerEvidence(Waiting request, long index) {
+    private void offerEvidence(PendingRequest request, long index) {
         var local = replicas.get(request.partition);
         if (local != null) {
             local.offerEvidence(index, request.begunNanos);
@@ -322,7 +322,7 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     /** @param how answers a part of a request, and tells whether the whole request is answered now */
-    private void finish(List<Replica.Range> ranges, BiPredicate<Waiting, Replica.Range> how) {
+    private void finish(List<Replica.Range> ranges, BiPredicate<PendingRequest, Replica.Range> how) {
         for (var range : ranges) {
             var request = waiting.get(range.request());
             if (request != null && how.test(request, range)) {
@@ -355,7 +355,7 @@ public final class PartitionRouter implements PartitionAccess {
     private void onNodeLost(NodeId node) {
         waiting.forEach((correlation, request) -> {
             if (node.equals(request.sentTo) && waiting.remove(correlation, request)) {
-                if (request instanceof Waiting.Read read) {
+                if (request instanceof PendingRequest.Read read) {
                     sendRead(read);
                 } else {
                     request.unknown(0, request.count(), "node " + node + " was lost while it had the write");

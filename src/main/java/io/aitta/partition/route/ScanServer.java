@@ -26,9 +26,9 @@ public final class ScanServer {
 
     public sealed interface Command {}
 
-    /** The name of a snapshot, by which its node is found again. */
+    /** The id of a snapshot. It includes the node that holds the snapshot. */
     record SnapshotId(NodeId node, long number) {
-        /** Node ids cannot contain it. */
+        /** Separates the node id from the number. Node ids cannot contain this character. */
         private static final char SEPARATOR = '/';
 
         static Optional<SnapshotId> parse(String text) {

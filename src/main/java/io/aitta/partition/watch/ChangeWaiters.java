@@ -50,7 +50,7 @@ final class ChangeWaiters {
         return size;
     }
 
-    /** Whether a question from this index can be answered or wait here. Otherwise it must read the store. */
+    /** Whether the changes in memory go back to this index. If not, the caller must read the store. */
     boolean reaches(long after) {
         return after >= recentAfter;
     }
@@ -65,7 +65,7 @@ final class ChangeWaiters {
         bytesSinceProgress = 0;
     }
 
-    /** Answers a question that {@link #reaches} here from the newest changes, or lets it wait. */
+    /** Answers a question from the changes in memory, or lets it wait. {@link #reaches} must be true for its index. */
     void add(ChangeQuestion question) {
         if (question.after < tail) {
             var news = recent.stream()

@@ -140,7 +140,9 @@ class OrderCommandsTest {
                 TransferPrimaryRequest.class,
                 q -> TransferPrimaryResponse.newBuilder().setEpoch(9).build());
         shell.run("transfer-primary", "users", "3", "n2")
-                .fails(1, "not done within 5s, but it goes on; 'aitta partition describe users 3' shows when it is\n");
+                .fails(
+                        1,
+                        "not done within 5s, but it goes on; 'aitta partition describe users 3' shows its progress\n");
     }
 
     @ParameterizedTest(name = "{0}")
@@ -196,8 +198,9 @@ class OrderCommandsTest {
     @Test
     void aDrainThatIsWaitedForTellsHowItGoesAndEndsWhenTheNodeIsEmpty() {
         Replies.script(cluster, DescribeNodeRequest.class, drained(2), drained(2), drained(0));
-        var underWay =
-                moves(move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20), move(3, "n1", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20));
+        var underWay = moves(
+                move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20),
+                move(3, "n1", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20));
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
@@ -292,7 +295,8 @@ class OrderCommandsTest {
         Replies.script(
                 cluster,
                 ListMigrationsRequest.class,
-                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_FAILED, 100).setMessage("node n2 is gone")));
+                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_FAILED, 100)
+                        .setMessage("node n2 is gone")));
         shell.run("migrate", "users", "3", "n1", "n2", "--wait")
                 .fails(3, "move 7: users/3 n1 -> n2 (drain) failed after 1m5s: node n2 is gone\n");
         Replies.script(cluster, ListMigrationsRequest.class, moves());

@@ -252,7 +252,7 @@ class NodeAgentsTest {
     }
 
     private static NodeInfo node(NodeId id) {
-        return NodeInfo.told(id, "i-" + id, "h", 1, 2, 3, "z", 1);
+        return NodeInfo.unregistered(id, "i-" + id, "h", 1, 2, 3, "z", 1);
     }
 
     private static <T> T join(CompletionStage<T> stage) {

@@ -58,10 +58,10 @@ public record BrokenLinks<N>(Map<N, Set<N>> observers) {
      * @param members nodes that are not removed yet; reports of other nodes are ignored
      * @param age decides if two nodes are unreachable for the same number of others: the one that sorts first is kept
      */
-    public Set<N> without(Collection<N> members, Comparator<N> age) {
+    public Set<N> nodesToRemove(Collection<N> members, Comparator<N> age) {
         List<N> left = new ArrayList<>(members);
         left.sort(age);
-        var without = new HashSet<N>();
+        var removed = new HashSet<N>();
         while (true) {
             N worst = null;
             long most = 0;
@@ -75,10 +75,10 @@ public record BrokenLinks<N>(Map<N, Set<N>> observers) {
                 }
             }
             if (worst == null) {
-                return without;
+                return removed;
             }
             left.remove(worst);
-            without.add(worst);
+            removed.add(worst);
         }
     }
 

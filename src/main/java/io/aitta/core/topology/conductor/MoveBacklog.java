@@ -29,14 +29,14 @@ import java.util.function.ToIntFunction;
  * Not thread-safe.
  */
 final class MoveBacklog {
-    /** The maximum number of new plans after changed preferences, while nothing else changes. */
+    /** The maximum number of plans in a row if only the preferred primaries change between them. */
     private static final int MAX_ROUNDS = 3;
 
     private final BiFunction<Topology, Planner.Conditions, Planner.Plan> planner;
     private final Conductor.Settings settings;
 
     /** The facts that the plan is based on. If one changes, a new plan is made. */
-    private record Grounds(
+    private record PlanInputs(
             List<NodeInfo> nodes,
             List<TableInfo> tables,
             boolean paused,
@@ -50,7 +50,7 @@ final class MoveBacklog {
     /** The number of moves that have begun and that are in progress. */
     private record Progress(long begun, int underWay) {}
 
-    private Grounds grounds;
+    private PlanInputs planInputs;
     private Progress plannedAt;
     private Planner.Plan plan = new Planner.Plan(List.of(), List.of(), Collections.emptySortedSet());
     private List<PlannedMove> waiting = new ArrayList<>();
@@ -63,7 +63,7 @@ final class MoveBacklog {
     }
 
     void refresh(Topology topology, NodeTimes times) {
-        var present = new Grounds(
+        var present = new PlanInputs(
                 List.copyOf(topology.nodes()),
                 List.copyOf(topology.tables()),
                 topology.moves().balancingPaused(),
@@ -75,13 +75,13 @@ final class MoveBacklog {
                 lastCancelled(topology.moves()));
         Map<PartitionId, Move> underWay = topology.moves().byPartition();
         waiting.removeIf(planned -> underWay.containsKey(planned.partition()) || !fits(planned, topology));
-        boolean isNew = !present.equals(grounds) || !progress(topology).equals(plannedAt);
-        // Moves that have to wait for a node do not delay what other partitions need next.
+        boolean isNew = !present.equals(planInputs) || !progress(topology).equals(plannedAt);
+        // The plan counts as used up even if moves still wait for a node, so that they do not delay other partitions.
         boolean isUsedUp = waiting.stream().noneMatch(planned -> canBegin(planned, topology, times))
                 && (isNew || preferenceRounds > 0 && preferenceRounds < MAX_ROUNDS);
-        if (!present.equals(grounds) || isUsedUp) {
+        if (!present.equals(planInputs) || isUsedUp) {
             preferenceRounds = isNew ? 0 : preferenceRounds;
-            grounds = present;
+            planInputs = present;
             plannedAt = progress(topology);
             plan = planner.apply(topology, new Planner.Conditions(times.up(), times.lost()));
             waiting = new ArrayList<>(plan.moves());
@@ -186,7 +186,7 @@ final class MoveBacklog {
     private static boolean canBegin(PlannedMove planned, Topology topology, NodeTimes times) {
         PartitionInfo partition = topology.partition(planned.partition()).orElseThrow();
         boolean isTargetThere = planned.to().map(times::isUp).orElse(true);
-        // A complete copy is not removed while another one may be lost.
+        // Do not remove a voter that is up, without a replacement, while another voter is down.
         boolean isSpare = planned.to().isPresent()
                 || partition.voters().stream()
                         .filter(voter -> !planned.from().equals(Optional.of(voter)))

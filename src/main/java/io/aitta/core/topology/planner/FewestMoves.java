@@ -106,7 +106,10 @@ final class FewestMoves {
         return partitions + partition * zones + zone;
     }
 
-    /** Adds an arc that takes {@code least} to {@code most} units, and sends {@code present} ones, within these limits. */
+    /**
+     * Adds an arc whose flow must be between {@code least} and {@code most}. Its initial flow is {@code present},
+     * clamped to this range.
+     */
     private void connect(int tail, int end, int least, int most, int present, int price) {
         int flow = Math.max(least, Math.min(most, present));
         surplus[tail] -= flow;

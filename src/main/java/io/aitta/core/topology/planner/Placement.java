@@ -93,15 +93,15 @@ public final class Placement {
     }
 
     /**
-     * Places the replicas without looking ahead, so some may have no place at the end. Of the nodes that are equally far behind,
-     * the one comes first that shares the fewest partitions with the others, so that many nodes take over the work of a lost
-     * node.
+     * Places the replicas without looking ahead, so some may have no place at the end. If nodes are equally far behind
+     * their quotas, it chooses the node that shares the fewest partitions with the others. This spreads the work of a
+     * lost node over many nodes.
      */
     private boolean[][] firstPlaces(int[] quotas) {
         boolean[][] placed = new boolean[partitions][quotas.length];
         int[][] together = new int[quotas.length][quotas.length];
         int[] taken = new int[quotas.length];
-        // The part of its quota that a node has used with one more replica; above 1: it takes no more.
+        // For each node, the fraction of its quota that it would use after one more replica. Above 1: it is full.
         double[] used = Arrays.stream(quotas).mapToDouble(quota -> 1.0 / quota).toArray();
         for (boolean[] place : placed) {
             int[] inZone = new int[shares.zoneMost().length];

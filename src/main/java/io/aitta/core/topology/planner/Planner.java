@@ -57,7 +57,7 @@ public final class Planner {
                 .toList();
         tables.forEach(TablePlan::planMoves);
         if (tables.stream().allMatch(TablePlan::isQuiet) && tables.stream().anyMatch(TablePlan::isBalanced)) {
-            new Roundings(tables, nodes).plan();
+            new TotalBalance(tables, nodes).plan();
         }
         List<PlannedMove> moves = tables.stream()
                 .flatMap(table -> table.moves().stream())

@@ -124,7 +124,7 @@ final class PrimaryRules {
                 .filter(id ->
                         topology.partition(id).filter(PartitionInfo::recovering).isPresent())
                 .sorted()
-                // An epoch must fit into one log entry. The others will be reported again.
+                // An epoch must fit into one log entry. Partitions beyond this limit will be reported again.
                 .limit(TopologyState.MAX_PARTITIONS)
                 .toList();
         return news.isEmpty() ? List.of() : List.of(new TopologyEvent.RecoveriesDone(news));

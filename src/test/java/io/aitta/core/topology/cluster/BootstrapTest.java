@@ -50,7 +50,7 @@ class BootstrapTest {
 
     @Test
     void seedsAreKnownByIpv6AddressesToo() {
-        var node = NodeInfo.told(new NodeId("n1"), "i-n1", "fd00::1", 7400, 7401, 7402, "a", 1);
+        var node = NodeInfo.unregistered(new NodeId("n1"), "i-n1", "fd00::1", 7400, 7401, 7402, "a", 1);
         assertThat(Bootstrap.missing(List.of("[fd00::1]:7401", "[fd00::2]:7401"), List.of(node)))
                 .containsExactly("[fd00::2]:7401");
     }
@@ -149,7 +149,8 @@ class BootstrapTest {
     }
 
     private static Introduction inZone(String name, String zone) {
-        return new Introduction(NodeInfo.told(new NodeId(name), "i-" + name, name, 1, 2, 3, zone, 1), Optional.empty());
+        return new Introduction(
+                NodeInfo.unregistered(new NodeId(name), "i-" + name, name, 1, 2, 3, zone, 1), Optional.empty());
     }
 
     private static KnownCluster cluster(String id, String member) {
@@ -157,6 +158,6 @@ class BootstrapTest {
     }
 
     private static NodeInfo node(String name) {
-        return NodeInfo.told(new NodeId(name), "i-" + name, name, 7400, 7401, 7402, "z", 1);
+        return NodeInfo.unregistered(new NodeId(name), "i-" + name, name, 7400, 7401, 7402, "z", 1);
     }
 }

@@ -16,38 +16,40 @@ class BrokenLinksTest {
 
     @Test
     void withoutFindingsNobodyIsGivenUp() {
-        assertThat(BrokenLinks.<Integer>none().without(List.of(1, 2, 3), AGE)).isEmpty();
+        assertThat(BrokenLinks.<Integer>none().nodesToRemove(List.of(1, 2, 3), AGE))
+                .isEmpty();
     }
 
     @Test
     void aNodeThatAllMissIsGivenUp() {
-        assertThat(links(1, 3, 2, 3).without(List.of(1, 2, 3), AGE)).containsExactly(3);
+        assertThat(links(1, 3, 2, 3).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(3);
     }
 
     @Test
     void ofTwoThatCannotReachEachOtherTheYoungerIsGivenUpWhoeverTheThirdIs() {
-        assertThat(links(2, 3, 3, 2).without(List.of(1, 2, 3), AGE)).containsExactly(3);
-        assertThat(links(1, 3, 3, 1).without(List.of(1, 2, 3), AGE)).containsExactly(3);
-        assertThat(links(1, 2, 2, 1).without(List.of(1, 2, 3), AGE)).containsExactly(2);
+        assertThat(links(2, 3, 3, 2).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(3);
+        assertThat(links(1, 3, 3, 1).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(3);
+        assertThat(links(1, 2, 2, 1).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactly(2);
     }
 
     @Test
     void whatANodeHasFoundThatIsGivenUpDoesNotCount() {
         // Node 1 was paused. Since then it cannot reach the others, and they cannot reach it.
-        assertThat(links(1, 2, 1, 3, 2, 1, 3, 1).without(List.of(1, 2, 3), AGE)).containsExactly(1);
+        assertThat(links(1, 2, 1, 3, 2, 1, 3, 1).nodesToRemove(List.of(1, 2, 3), AGE))
+                .containsExactly(1);
         // 4 has been removed.
-        assertThat(links(4, 2).without(List.of(1, 2, 3), AGE)).isEmpty();
+        assertThat(links(4, 2).nodesToRemove(List.of(1, 2, 3), AGE)).isEmpty();
     }
 
     @Test
     void whoIsAloneMissesAllOthers() {
-        assertThat(links(1, 2, 1, 3).without(List.of(1, 2, 3), AGE)).containsExactlyInAnyOrder(2, 3);
+        assertThat(links(1, 2, 1, 3).nodesToRemove(List.of(1, 2, 3), AGE)).containsExactlyInAnyOrder(2, 3);
     }
 
     @Test
     void twoPartsEachMissTheOther() {
         var majority = links(1, 4, 1, 5, 2, 4, 2, 5, 3, 4, 3, 5);
-        assertThat(majority.without(List.of(1, 2, 3, 4, 5), AGE)).containsExactlyInAnyOrder(4, 5);
+        assertThat(majority.nodesToRemove(List.of(1, 2, 3, 4, 5), AGE)).containsExactlyInAnyOrder(4, 5);
     }
 
     /** Random broken links between up to nine nodes: the remaining nodes reach each other, and all nodes choose the same ones. */
@@ -66,7 +68,7 @@ class BrokenLinksTest {
                 }
             }
             var links = builder.build();
-            var without = links.without(members, AGE);
+            var without = links.nodesToRemove(members, AGE);
             for (int node : members) {
                 if (!without.contains(node)) {
                     var missedBy = new ArrayList<>(links.observers().getOrDefault(node, Set.of()));
@@ -74,7 +76,7 @@ class BrokenLinksTest {
                 }
             }
             Collections.shuffle(members, random);
-            assertThat(links.without(members, AGE)).as("seed %d", seed).isEqualTo(without);
+            assertThat(links.nodesToRemove(members, AGE)).as("seed %d", seed).isEqualTo(without);
         }
     }
 

@@ -67,7 +67,7 @@ class ConductorTest {
 
     ConductorTest() {
         Stream.of("n1", "n2", "n3", "n4", "n5").map(NodeId::new).forEach(node -> {
-            nodes.put(node, NodeInfo.told(node, "i-" + node, "h", 1, 2, 3, "z", 1));
+            nodes.put(node, NodeInfo.unregistered(node, "i-" + node, "h", 1, 2, 3, "z", 1));
             up.add(node);
         });
         IntStream.range(0, 6).forEach(number -> partitions.add(partition(number, "n1", "n2", "n3")));
@@ -410,7 +410,7 @@ class ConductorTest {
     void nodesThatComeSetOffNoBalanceIfThatIsNotWanted() {
         conductor = conductor(new Conductor.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, false));
         decide();
-        nodes.put(node("n6"), NodeInfo.told(node("n6"), "i-n6", "h", 1, 2, 3, "z", 1));
+        nodes.put(node("n6"), NodeInfo.unregistered(node("n6"), "i-n6", "h", 1, 2, 3, "z", 1));
         up.add(node("n6"));
         plan(replace(0, "n1", "n6", Cause.BALANCE));
         balanceDue = true;

@@ -262,7 +262,7 @@ class MoveStepsTest {
 
     private static Topology topology(PartitionInfo partition, Moves moves) {
         var nodes = Stream.of("n1", "n2", "n3", "n4")
-                .map(node -> NodeInfo.told(id(node), "i-" + node, "h", 1, 2, 3, "z", 1))
+                .map(node -> NodeInfo.unregistered(id(node), "i-" + node, "h", 1, 2, 3, "z", 1))
                 .toList();
         var table = new TableInfo("t", new Epoch(1), 1, 3, false);
         return new Topology(new Epoch(5), "c", nodes, Map.of(table, List.of(partition)), moves, List.of());

@@ -47,7 +47,7 @@ final class PlanWorld {
     }
 
     PlanWorld node(String name, String zone, int weight) {
-        nodes.put(id(name), NodeInfo.told(id(name), "i-" + name, "host", 1, 2, 3, zone, weight));
+        nodes.put(id(name), NodeInfo.unregistered(id(name), "i-" + name, "host", 1, 2, 3, zone, weight));
         return this;
     }
 

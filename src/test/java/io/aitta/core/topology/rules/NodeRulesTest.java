@@ -256,7 +256,7 @@ class NodeRulesTest {
         assertThat(back.message()).contains("n4").contains("epoch 3").contains("empty data directory");
         assertThat(cluster.refused(drain("n4")).message()).contains("removed in epoch 3");
 
-        cluster.accept(new RegisterNode(NodeInfo.told(id("n4"), "i-new", "n4", 1, 2, 3, "z", 1)));
+        cluster.accept(new RegisterNode(NodeInfo.unregistered(id("n4"), "i-new", "n4", 1, 2, 3, "z", 1)));
         cluster.accept(new RemoveNode(id("n4"), false));
         assertThat(cluster.refused(register("n4")).reason())
                 .as("nor after another one had its id")

@@ -1,14 +1,14 @@
 package io.aitta.cli.text;
 
 /** Shows progress on a terminal: bars, and a block of lines that replaces the previous block. */
-public final class Painting {
+public final class ProgressLines {
     private static final String ERASE_BELOW = "\u001b[J";
     /** Tells the terminal to cut long lines off, so that each takes one row. */
     private static final String NO_WRAP = "\u001b[?7l";
 
     private static final String WRAP = "\u001b[?7h";
 
-    private Painting() {}
+    private ProgressLines() {}
 
     /**
      * Returns a block of lines with the control codes that let it replace the last block.
@@ -19,7 +19,7 @@ public final class Painting {
         return (before > 0 ? "\u001b[" + before + "A\r" : "\r") + ERASE_BELOW + NO_WRAP + block + WRAP;
     }
 
-    /** Returns a bar of this width that is filled in part, with the number behind it. */
+    /** Returns a progress bar of this width, followed by the percentage. */
     public static String bar(long percent, int width) {
         int shown = (int) Math.min(100, percent);
         int filled = shown * width / 100;

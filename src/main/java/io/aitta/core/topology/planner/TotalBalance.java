@@ -14,7 +14,7 @@ import java.util.stream.IntStream;
  * <p>Each move reduces the sum of the squares of the nodes' deviations from their shares, so the moves come to an end. A single
  * table never needs such a move.
  */
-final class Roundings {
+final class TotalBalance {
     // Slightly below 1, because of floating-point errors.
     private static final double ONE = 1 - 1e-6;
 
@@ -24,7 +24,7 @@ final class Roundings {
     private final double[] beyond;
 
     /** @param tables the tables, before any of their moves are planned */
-    Roundings(List<TablePlan> tables, PlanNodes nodes) {
+    TotalBalance(List<TablePlan> tables, PlanNodes nodes) {
         this.tables = tables;
         this.nodes = nodes;
         beyond = new double[nodes.count()];

@@ -23,17 +23,17 @@ import org.slf4j.LoggerFactory;
  * A request that {@link PartitionRouter} has sent to a replica and waits for. Once it is sent, only the router's actor
  * touches it.
  */
-abstract class Waiting {
-    private static final Logger LOG = LoggerFactory.getLogger(Waiting.class);
+abstract class PendingRequest {
+    private static final Logger LOG = LoggerFactory.getLogger(PendingRequest.class);
 
     final PartitionId partition;
     final long deadlineNanos;
-    /** The time of the request. Its answer shows nothing older. */
+    /** When the request began. The state in its answer is not older than this time. */
     final long begunNanos;
-    /** The node whose loss would lose the request or its answer. */
+    /** The node that the request was sent to. If it fails, the request or its answer may be lost. */
     volatile NodeId sentTo;
 
-    Waiting(PartitionId partition, long begunNanos, long deadlineNanos) {
+    PendingRequest(PartitionId partition, long begunNanos, long deadlineNanos) {
         this.partition = partition;
         this.begunNanos = begunNanos;
         this.deadlineNanos = deadlineNanos;
@@ -54,7 +54,7 @@ abstract class Waiting {
     abstract int count();
 
     /** A read. If its keys or their values are too large for one message, it is done in parts. */
-    static final class Read extends Waiting {
+    static final class Read extends PendingRequest {
         final CompletableFuture<GetAnswer> answer = new CompletableFuture<>();
         final ReadLevel level;
         private final List<GetOperation> gets;
@@ -72,7 +72,10 @@ abstract class Waiting {
             return 1;
         }
 
-        /** The next gets whose outcomes are missing. A single one may be larger than {@code maxBytes}. */
+        /**
+         * Returns the next get operations that have no outcome yet: as many as fit into {@code maxBytes}, but at least
+         * one.
+         */
         List<GetOperation> rest(int maxBytes) {
             int begin = outcomes.size();
             int end = begin;
@@ -126,7 +129,7 @@ abstract class Waiting {
     }
 
     /** The writes of one call. Each position is answered once, even if several answers arrive. */
-    static final class Writes extends Waiting {
+    static final class Writes extends PendingRequest {
         private final WriteObserver observer;
         private final int count;
         private final BitSet answered;

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 
 /** The state and the work of a replica while it is primary. It exists for one term. */
 final class PrimaryRole {
@@ -17,8 +18,6 @@ final class PrimaryRole {
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = ReplicaCore.NEVER;
-    /** The maximum bytes of the log that the primary keeps on disk for peers that receive a copy. */
-    private static final long MAX_HELD_BYTES = 1L << 30;
     /** A peer that lacks at most this number of full messages will have them soon. */
     private static final long NEAR_MESSAGES = 4;
 
@@ -258,14 +257,15 @@ final class PrimaryRole {
 
     /**
      * The first entry that must stay in the log for peers that receive a copy; empty if there is none. Without these entries, a
-     * copy would be outdated when it is complete. If they exceed {@link #MAX_HELD_BYTES}, none are kept.
+     * copy would be outdated when it is complete. If they exceed {@link Progress#maxHeldBytes}, none are kept for that peer.
      */
     Optional<LogIndex> heldFrom() {
         return peers.values().stream()
                 .filter(peer -> peer.holdFrom != null && !core.unreachable.contains(peer.node))
-                .map(peer -> LogIndex.max(peer.holdFrom, log.base().next()))
-                .min(LogIndex::compareTo)
-                .filter(from -> log.bytesAfter(from.plus(-1)) <= MAX_HELD_BYTES);
+                .flatMap(
+                        peer -> Stream.of(LogIndex.max(peer.holdFrom, log.base().next()))
+                                .filter(from -> log.bytesAfter(from.plus(-1)) <= peer.maxHeldBytes))
+                .min(LogIndex::compareTo);
     }
 
     /** Sends a message without entries, to renew the lease, or to announce the commit index or this primary. */

@@ -13,6 +13,11 @@ final class Progress {
         SNAPSHOT
     }
 
+    /** The first and the largest value of {@link #maxHeldBytes}. */
+    private static final long FIRST_HELD_BYTES = 1L << 30;
+
+    private static final long MAX_HELD_BYTES = 64L << 30;
+
     final NodeId node;
     Mode mode = Mode.PROBE;
     /**
@@ -35,6 +40,11 @@ final class Progress {
     private long countsFrom = PrimaryRole.NO_ACK;
     /** The first entry that is kept for this peer while it copies and catches up; null if none is. */
     LogIndex holdFrom;
+    /**
+     * The maximum bytes of entries that are kept for this peer. It doubles whenever a complete copy is outdated, so that a large
+     * and busy partition is copied in the end. A peer that never completes a copy cannot fill the disk.
+     */
+    long maxHeldBytes = FIRST_HELD_BYTES;
     /** The newest sending time that came back in an answer. */
     long lastAckedSend = PrimaryRole.NO_ACK;
 
@@ -93,6 +103,11 @@ final class Progress {
             mode = Mode.REPLICATE;
             next = LogIndex.max(next, match.next());
             resumeAt = match.next();
+        } else if (holdFrom != null && !holdFrom.isAfter(match.next())) {
+            // The peer has installed the copy, but the entries after it are gone. The next offer begins to keep entries
+            // again.
+            maxHeldBytes = Math.min(MAX_HELD_BYTES, 2 * maxHeldBytes);
+            holdFrom = null;
         }
     }
 

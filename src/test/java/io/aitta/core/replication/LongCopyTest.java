@@ -1,0 +1,74 @@
+package io.aitta.core.replication;
+
+import static io.aitta.core.replication.Bench.B;
+import static io.aitta.core.replication.Bench.C;
+import static io.aitta.core.replication.Bench.term;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.core.Sizes;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Clients write gigabytes to a partition while replica C fetches a full copy of it. */
+class LongCopyTest {
+    private static final long GIB = 1L << 30;
+    private static final byte[] BATCH = new byte[Sizes.BATCH];
+
+    private final Bench primary = Bench.primary();
+
+    @BeforeEach
+    void askForACopy() {
+        primary.hear(C, new PeerMessage.AppendReply(term(1), primary.now(), false, LogIndex.ZERO));
+    }
+
+    @Test
+    void theFirstCopyIsEnoughIfLittleIsWrittenMeanwhile() {
+        assertThat(catchesUpAfterACopyDuring(GIB / 2)).isTrue();
+    }
+
+    @Test
+    void aCopyThatWasOutdatedIsFollowedByOneForWhichMoreIsKept() {
+        assertThat(catchesUpAfterACopyDuring(3 * GIB)).isFalse();
+        assertThat(catchesUpAfterACopyDuring(3 * GIB)).isFalse();
+        assertThat(catchesUpAfterACopyDuring(3 * GIB)).isTrue();
+    }
+
+    @Test
+    void aReplicaThatNeverCompletesItsCopyDoesNotFillTheDisk() {
+        for (int i = 0; i < 8; i++) {
+            write(GIB / 2);
+            offerAgain();
+            primary.acknowledge(C, 0);
+            var log = primary.durable.log();
+            assertThat(log.bytesAfter(log.base())).isLessThanOrEqualTo(GIB);
+        }
+    }
+
+    /** Whether the primary reads from its binlog for C, after C has installed a copy from before the writes. */
+    private boolean catchesUpAfterACopyDuring(long writtenBytes) {
+        offerAgain();
+        var copied = primary.status().commitIndex();
+        write(writtenBytes);
+        primary.effects.clear();
+        primary.acknowledge(C, copied.value());
+        return primary.effects.stream()
+                .anyMatch(effect ->
+                        effect instanceof Effect.ReadLog read && read.from().equals(copied.next()));
+    }
+
+    private void offerAgain() {
+        primary.sent.clear();
+        primary.pass(1_000);
+        primary.tell(new Input.WakeUp());
+        assertThat(primary.last(PeerMessage.SnapshotOffer.class, C)).isPresent();
+    }
+
+    /** Commits entries with B, and takes a checkpoint. */
+    private void write(long bytes) {
+        for (long written = 0; written < bytes; written += BATCH.length) {
+            primary.tell(new Input.Propose(BATCH));
+            primary.acknowledge(B, primary.status().lastIndex().value());
+        }
+        primary.tell(new Input.StoreFlushed(primary.status().commitIndex(), term(1)));
+    }
+}

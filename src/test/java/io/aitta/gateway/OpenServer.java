@@ -85,9 +85,11 @@ public final class OpenServer implements AutoCloseable {
         return newSystem("");
     }
 
+    /** A system with the threads that a node has for its clients. */
     private static ActorSystem<?> newSystem(String settings) {
-        var config = ConfigFactory.load(ConfigFactory.parseString(
-                "pekko.loggers = [\"org.apache.pekko.event.slf4j.Slf4jLogger\"]\n" + settings));
+        var config = ConfigFactory.load(
+                ConfigFactory.parseString("pekko.loggers = [\"org.apache.pekko.event.slf4j.Slf4jLogger\"]\n" + settings)
+                        .withFallback(ConfigFactory.load().getConfig("aitta.client-system")));
         return ActorSystem.create(Behaviors.empty(), "server", config);
     }
 

@@ -2,6 +2,8 @@ package io.aitta.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.CoordinatedShutdown;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -15,7 +17,10 @@ class EssentialActorsTest {
         throw new IllegalStateException("a bug, made for this test: " + message);
     });
 
-    private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "essential");
+    /** Without application.conf, with which a system would open a fixed port. */
+    private static final Config LOCAL = ConfigFactory.defaultReference();
+
+    private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "essential", LOCAL);
 
     @Test
     void theNodeStopsWithAnActorThatItNeeds() throws Exception {
@@ -26,7 +31,7 @@ class EssentialActorsTest {
 
     @Test
     void theNodeStopsWithAnotherSystemThatItNeeds() throws Exception {
-        var other = ActorSystem.create(FAILS, "other");
+        var other = ActorSystem.create(FAILS, "other", LOCAL);
         EssentialActors.watchSystem(system, other);
         other.tell("hello");
         awaitEnd();

@@ -1,12 +1,12 @@
 package io.aitta.redis;
 
-import com.typesafe.config.ConfigFactory;
 import io.aitta.config.LimitSettings;
 import io.aitta.config.RedisSettings;
 import io.aitta.core.NodeId;
 import io.aitta.gateway.Admission;
 import io.aitta.gateway.FakePartitions;
 import io.aitta.gateway.FakeTopology;
+import io.aitta.gateway.OpenServer;
 import io.aitta.gateway.Routing;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
@@ -16,7 +16,6 @@ import io.aitta.security.Protection;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /** A real port with partitions in memory behind it. */
 final class OpenRedisServer implements AutoCloseable {
@@ -27,11 +26,7 @@ final class OpenRedisServer implements AutoCloseable {
     final FakeTopology topology = new FakeTopology();
     final Metrics metrics = new Metrics(
             new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000), Tracing.off(), "test");
-    final ActorSystem<?> system = ActorSystem.create(
-            Behaviors.empty(),
-            "redis-server",
-            ConfigFactory.load(
-                    ConfigFactory.parseString("pekko.loggers = [\"org.apache.pekko.event.slf4j.Slf4jLogger\"]")));
+    final ActorSystem<?> system = OpenServer.newSystem();
     final RedisServer server;
 
     OpenRedisServer(Topology first, Protection protection, int connections) {

@@ -18,6 +18,8 @@ final class PrimaryRole {
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = ReplicaCore.NEVER;
+    /** The maximum number of entries that are kept for a peer. Each takes about 36 bytes of memory. */
+    private static final long MAX_HELD_ENTRIES = 5_000_000;
     /** A peer that lacks at most this number of full messages will have them soon. */
     private static final long NEAR_MESSAGES = 4;
 
@@ -264,6 +266,7 @@ final class PrimaryRole {
                 .filter(peer -> peer.holdFrom != null && !core.unreachable.contains(peer.node))
                 .flatMap(
                         peer -> Stream.of(LogIndex.max(peer.holdFrom, log.base().next()))
+                                .filter(from -> log.lastIndex().value() - from.value() < MAX_HELD_ENTRIES)
                                 .filter(from -> log.bytesAfter(from.plus(-1)) <= peer.maxHeldBytes))
                 .min(LogIndex::compareTo);
     }
@@ -326,6 +329,9 @@ final class PrimaryRole {
                     reply.index(),
                     log.lastIndex());
             peer.accepted(reply.index(), reply.sentNanos(), log.base());
+            if (peer.hasOutdatedCopy(log.base())) {
+                peer.holdMore(log.keepFrom(core.commit(), config.keepBytes()));
+            }
             peer.releaseHeld(log.lastIndex(), config.maxUncommitted());
         } else if (wantsCopy(reply)) {
             boolean hasForgotten = reply.index().equals(LogIndex.ZERO) && peer.match.isAfter(LogIndex.ZERO);

@@ -16,7 +16,7 @@ final class Progress {
     /** The first and the largest value of {@link #maxHeldBytes}. */
     private static final long FIRST_HELD_BYTES = 1L << 30;
 
-    private static final long MAX_HELD_BYTES = 64L << 30;
+    private static final long MAX_HELD_BYTES = 16L << 30;
 
     final NodeId node;
     Mode mode = Mode.PROBE;
@@ -103,12 +103,18 @@ final class Progress {
             mode = Mode.REPLICATE;
             next = LogIndex.max(next, match.next());
             resumeAt = match.next();
-        } else if (holdFrom != null && !holdFrom.isAfter(match.next())) {
-            // The peer has installed the copy, but the entries after it are gone. The next offer begins to keep entries
-            // again.
-            maxHeldBytes = Math.min(MAX_HELD_BYTES, 2 * maxHeldBytes);
-            holdFrom = null;
         }
+    }
+
+    /** Whether the peer has installed a copy, but the log, which begins after {@code base}, no longer has the next entries. */
+    boolean hasOutdatedCopy(LogIndex base) {
+        return mode == Mode.SNAPSHOT && holdFrom != null && base.isAfter(match) && !holdFrom.isAfter(match.next());
+    }
+
+    /** Keeps entries for the next copy, which the peer may already have begun, and twice as many as for the last one. */
+    void holdMore(LogIndex from) {
+        holdFrom = from;
+        maxHeldBytes = Math.min(MAX_HELD_BYTES, 2 * maxHeldBytes);
     }
 
     /** Stops keeping log entries that the peer has, and all entries once it lacks at most {@code slack} of them. */
@@ -117,6 +123,7 @@ final class Progress {
             holdFrom = match.plus((int) Math.min(Integer.MAX_VALUE, slack)).compareTo(last) >= 0
                     ? null
                     : LogIndex.max(holdFrom, match.next());
+            maxHeldBytes = holdFrom == null ? FIRST_HELD_BYTES : maxHeldBytes;
         }
     }
 

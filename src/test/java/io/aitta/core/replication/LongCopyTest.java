@@ -33,6 +33,17 @@ class LongCopyTest {
         assertThat(catchesUpAfterACopyDuring(3 * GIB)).isTrue();
     }
 
+    /** An offer was on its way when the first copy was installed, so the second begins before the primary's next offer. */
+    @Test
+    void entriesAreKeptForACopyThatBeginsRightAfterAnOutdatedOne() {
+        assertThat(catchesUpAfterACopyDuring(3 * GIB / 2)).isFalse();
+        var copied = primary.status().commitIndex();
+        write(GIB / 2);
+        offerAgain();
+        write(GIB);
+        assertThat(catchesUpFrom(copied)).isTrue();
+    }
+
     @Test
     void aReplicaThatNeverCompletesItsCopyDoesNotFillTheDisk() {
         for (int i = 0; i < 8; i++) {
@@ -49,6 +60,10 @@ class LongCopyTest {
         offerAgain();
         var copied = primary.status().commitIndex();
         write(writtenBytes);
+        return catchesUpFrom(copied);
+    }
+
+    private boolean catchesUpFrom(LogIndex copied) {
         primary.effects.clear();
         primary.acknowledge(C, copied.value());
         return primary.effects.stream()

@@ -10,7 +10,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.ToLongFunction;
-import java.util.stream.Stream;
 
 /** The state and the work of a replica while it is primary. It exists for one term. */
 final class PrimaryRole {
@@ -264,11 +263,19 @@ final class PrimaryRole {
     Optional<LogIndex> heldFrom() {
         return peers.values().stream()
                 .filter(peer -> peer.holdFrom != null && !core.unreachable.contains(peer.node))
-                .flatMap(
-                        peer -> Stream.of(LogIndex.max(peer.holdFrom, log.base().next()))
-                                .filter(from -> log.lastIndex().value() - from.value() < MAX_HELD_ENTRIES)
-                                .filter(from -> log.bytesAfter(from.plus(-1)) <= peer.maxHeldBytes))
+                .filter(this::isWithinHeldLimits)
+                .map(this::firstHeld)
                 .min(LogIndex::compareTo);
+    }
+
+    private LogIndex firstHeld(Progress peer) {
+        return LogIndex.max(peer.holdFrom, log.base().next());
+    }
+
+    private boolean isWithinHeldLimits(Progress peer) {
+        var first = firstHeld(peer);
+        return log.lastIndex().value() - first.value() < MAX_HELD_ENTRIES
+                && log.bytesAfter(first.plus(-1)) <= peer.maxHeldBytes;
     }
 
     /** Sends a message without entries, to renew the lease, or to announce the commit index or this primary. */

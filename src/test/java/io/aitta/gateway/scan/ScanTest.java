@@ -9,6 +9,7 @@ import io.aitta.gateway.Eventually;
 import io.aitta.gateway.FakeScans;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
+import io.aitta.gateway.StreamReader;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
@@ -18,15 +19,11 @@ import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
 import io.grpc.Status.Code;
-import io.grpc.StatusRuntimeException;
-import io.grpc.stub.ClientCallStreamObserver;
-import io.grpc.stub.ClientResponseObserver;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
@@ -219,9 +216,9 @@ class ScanTest {
         for (int i = 0; i < 400; i++) {
             scans.put("{big}" + i, new Value(value, 1, 0));
         }
-        var client = new Client(1);
+        var client = new StreamReader<ScanResponse>(1);
         KvGrpc.newStub(open.channel).scan(tagged("big").build(), client);
-        Eventually.holds(() -> assertThat(client.pages).hasSize(1));
+        Eventually.holds(() -> assertThat(client.seen).hasSize(1));
         // The server may read ahead what fits into the windows and buffers of the connection, but no more.
         Eventually.holds(() -> {
             int before = scans.asked.size();
@@ -231,7 +228,7 @@ class ScanTest {
         assertThat(scans.asked).hasSizeLessThan(40);
         client.request(1_000);
         Eventually.holds(() -> assertThat(client.completed).isTrue());
-        assertThat(client.pages.stream().mapToInt(ScanResponse::getEntriesCount).sum())
+        assertThat(client.seen.stream().mapToInt(ScanResponse::getEntriesCount).sum())
                 .isEqualTo(400);
     }
 
@@ -241,9 +238,9 @@ class ScanTest {
         for (int i = 0; i < 400; i++) {
             scans.put("{big}" + i, new Value(value, 1, 0));
         }
-        var client = new Client(1);
+        var client = new StreamReader<ScanResponse>(1);
         KvGrpc.newStub(open.channel).scan(tagged("big").build(), client);
-        Eventually.holds(() -> assertThat(client.pages).hasSize(1));
+        Eventually.holds(() -> assertThat(client.seen).hasSize(1));
         assertThat(scans.snapshots).hasSize(1);
         client.cancel();
         Eventually.holds(() -> assertThat(scans.snapshots).isEmpty());
@@ -255,9 +252,9 @@ class ScanTest {
         for (int i = 0; i < 400; i++) {
             scans.put("{big}" + i, new Value(value, 1, 0));
         }
-        var client = new Client(1);
+        var client = new StreamReader<ScanResponse>(1);
         KvGrpc.newStub(open.channel).scan(tagged("big").build(), client);
-        Eventually.holds(() -> assertThat(client.pages).hasSize(1));
+        Eventually.holds(() -> assertThat(client.seen).hasSize(1));
         var closed = open.server.close(Duration.ofMillis(500)).toCompletableFuture();
         client.request(1_000);
         Eventually.holds(() -> assertThat(client.failure).isNotNull());
@@ -310,47 +307,5 @@ class ScanTest {
 
     private static ByteString utf8(String text) {
         return ByteString.copyFromUtf8(text);
-    }
-
-    /** Receives only as many pages as the test requests. */
-    private static final class Client implements ClientResponseObserver<ScanRequest, ScanResponse> {
-        final List<ScanResponse> pages = new CopyOnWriteArrayList<>();
-        volatile StatusRuntimeException failure;
-        volatile boolean completed;
-        private final int wanted;
-        private volatile ClientCallStreamObserver<ScanRequest> call;
-
-        Client(int wanted) {
-            this.wanted = wanted;
-        }
-
-        void request(int more) {
-            call.request(more);
-        }
-
-        void cancel() {
-            call.cancel("the test is done with it", null);
-        }
-
-        @Override
-        public void beforeStart(ClientCallStreamObserver<ScanRequest> stream) {
-            call = stream;
-            stream.disableAutoRequestWithInitial(wanted);
-        }
-
-        @Override
-        public void onNext(ScanResponse page) {
-            pages.add(page);
-        }
-
-        @Override
-        public void onError(Throwable error) {
-            failure = (StatusRuntimeException) error;
-        }
-
-        @Override
-        public void onCompleted() {
-            completed = true;
-        }
     }
 }

@@ -11,6 +11,7 @@ import io.aitta.gateway.Eventually;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.gateway.Refusals;
+import io.aitta.gateway.StreamReader;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.Event;
@@ -18,14 +19,10 @@ import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
 import io.grpc.Status.Code;
-import io.grpc.StatusRuntimeException;
-import io.grpc.stub.ClientCallStreamObserver;
-import io.grpc.stub.ClientResponseObserver;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 import java.util.Random;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -172,8 +169,8 @@ class ChangeWatchTest {
         open.changes.forgetUpTo(partition(3), 6);
         open.changes.forgetUpTo(partition(5), 8);
         var late = watch(WatchRequest.newBuilder().setToken(first.seen.get(0).getToken()), 1);
-        Eventually.holds(() -> assertThat(late.ended).isNotNull());
-        var refusal = new Refusals(late.ended).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
+        Eventually.holds(() -> assertThat(late.failure).isNotNull());
+        var refusal = new Refusals(late.failure).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
         var oldest = ByteString.copyFrom(Base64.getDecoder()
                 .decode(OpenServer.detail(refusal.failure(), ErrorInfo.class).getMetadataOrThrow("oldest_token")));
         var again = watch(WatchRequest.newBuilder().setToken(oldest), Integer.MAX_VALUE);
@@ -193,8 +190,8 @@ class ChangeWatchTest {
         Eventually.holds(() -> assertThat(open.changes.waiting()).isLessThan(PARTITIONS));
         open.changes.forgetUpTo(partition(3), 199);
         slow.request(1_000);
-        Eventually.holds(() -> assertThat(slow.ended).isNotNull());
-        new Refusals(slow.ended).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
+        Eventually.holds(() -> assertThat(slow.failure).isNotNull());
+        new Refusals(slow.failure).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
         assertThat(slow.events()).hasSizeLessThan(100);
     }
 
@@ -300,8 +297,10 @@ class ChangeWatchTest {
         watcher.stands();
         open.topology.publish(old);
         var again = watch(WatchRequest.newBuilder().setToken(watcher.lastToken()), 1);
-        Eventually.holds(() -> assertThat(again.ended).isNotNull());
-        new Refusals(again.ended).with(Code.UNAVAILABLE, "PARTITION_NOT_FOUND").toBeRetried();
+        Eventually.holds(() -> assertThat(again.failure).isNotNull());
+        new Refusals(again.failure)
+                .with(Code.UNAVAILABLE, "PARTITION_NOT_FOUND")
+                .toBeRetried();
     }
 
     @Test
@@ -310,22 +309,22 @@ class ChangeWatchTest {
         watcher.stands();
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
         open.changes.refuseAll(Reason.NO_QUORUM);
-        Eventually.holds(() -> assertThat(watcher.ended).isNotNull());
-        new Refusals(watcher.ended).with(Code.UNAVAILABLE, "NO_QUORUM").toBeRetried();
+        Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
+        new Refusals(watcher.failure).with(Code.UNAVAILABLE, "NO_QUORUM").toBeRetried();
 
         var other = watch(WatchRequest.newBuilder(), 10);
         other.stands();
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
         open.topology.publish(FakeTopology.of(4, "another", 16));
         open.changes.refuseAll(Reason.PARTITION_NOT_FOUND);
-        Eventually.holds(() -> assertThat(other.ended).isNotNull());
-        new Refusals(other.ended).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
+        Eventually.holds(() -> assertThat(other.failure).isNotNull());
+        new Refusals(other.failure).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
     }
 
     private void refused(WatchRequest.Builder request, Code code, String reason) {
         var watcher = watch(request, 1);
-        Eventually.holds(() -> assertThat(watcher.ended).isNotNull());
-        new Refusals(watcher.ended).with(code, reason);
+        Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
+        new Refusals(watcher.failure).with(code, reason);
     }
 
     private Watcher watch(WatchRequest.Builder request, int wanted) {
@@ -337,20 +336,15 @@ class ChangeWatchTest {
         return watcher;
     }
 
-    private static final class Watcher implements ClientResponseObserver<WatchRequest, WatchResponse> {
-        final List<WatchResponse> seen = new CopyOnWriteArrayList<>();
-        volatile StatusRuntimeException ended;
-        private final int wanted;
-        private volatile ClientCallStreamObserver<?> call;
-
+    private static final class Watcher extends StreamReader<WatchResponse> {
         Watcher(int wanted) {
-            this.wanted = wanted;
+            super(wanted);
         }
 
         void stands() {
             Eventually.holds(() -> {
-                if (ended != null) {
-                    throw ended;
+                if (failure != null) {
+                    throw failure;
                 }
                 assertThat(seen).isNotEmpty();
                 assertThat(seen.get(0).getToken().isEmpty()).isFalse();
@@ -374,32 +368,5 @@ class ChangeWatchTest {
         ByteString lastToken() {
             return seen.get(seen.size() - 1).getToken();
         }
-
-        void request(int more) {
-            call.request(more);
-        }
-
-        void cancel() {
-            call.cancel("the test is done with it", null);
-        }
-
-        @Override
-        public void beforeStart(ClientCallStreamObserver<WatchRequest> stream) {
-            call = stream;
-            stream.disableAutoRequestWithInitial(wanted);
-        }
-
-        @Override
-        public void onNext(WatchResponse answer) {
-            seen.add(answer);
-        }
-
-        @Override
-        public void onError(Throwable failure) {
-            ended = (StatusRuntimeException) failure;
-        }
-
-        @Override
-        public void onCompleted() {}
     }
 }

@@ -8,23 +8,19 @@ import io.aitta.gateway.Eventually;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.gateway.Refusals;
+import io.aitta.gateway.StreamReader;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.WatchTopologyRequest;
-import io.grpc.Status;
 import io.grpc.Status.Code;
-import io.grpc.StatusRuntimeException;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
 import io.grpc.health.v1.HealthGrpc;
-import io.grpc.stub.ClientCallStreamObserver;
-import io.grpc.stub.ClientResponseObserver;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -171,15 +167,14 @@ class WatchTest {
         var second = watch(0, 1);
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(2));
         var third = watch(0, 1);
-        Eventually.holds(() -> assertThat(third.ended).isNotNull());
-        new Refusals((StatusRuntimeException) third.ended)
-                .with(Code.RESOURCE_EXHAUSTED, "OVERLOADED")
-                .saying("aitta.limits.watch-streams");
+        Eventually.holds(() -> assertThat(third.failure).isNotNull());
+        new Refusals(third.failure).with(Code.RESOURCE_EXHAUSTED, "OVERLOADED").saying("aitta.limits.watch-streams");
         first.cancel();
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(1));
         var fourth = watch(0, 1);
         Eventually.holds(() -> assertThat(fourth.epochs()).containsExactly(3L));
-        assertThat(second.ended).isNull();
+        assertThat(second.failure).isNull();
+        assertThat(second.completed).isFalse();
     }
 
     @Test
@@ -187,8 +182,8 @@ class WatchTest {
         var watcher = watch(0, 1);
         Eventually.holds(() -> assertThat(watcher.epochs()).hasSize(1));
         open.server.close(Duration.ofSeconds(20)).toCompletableFuture().get(10, TimeUnit.SECONDS);
-        Eventually.holds(() -> assertThat(watcher.ended).isNotNull());
-        new Refusals((StatusRuntimeException) watcher.ended).with(Code.UNAVAILABLE, "STOPPING");
+        Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
+        new Refusals(watcher.failure).with(Code.UNAVAILABLE, "STOPPING");
         assertThat(open.topology.listeners).isEmpty();
     }
 
@@ -209,7 +204,7 @@ class WatchTest {
 
     @Test
     void a_watcher_of_health_hears_of_changes_only() {
-        var watcher = new Watcher<HealthCheckResponse>(Integer.MAX_VALUE);
+        var watcher = new StreamReader<HealthCheckResponse>(Integer.MAX_VALUE);
         HealthGrpc.newStub(open.channel).watch(HealthCheckRequest.getDefaultInstance(), watcher);
         Eventually.holds(() -> assertThat(watcher.seen).hasSize(1));
         open.ready.set(false);
@@ -220,13 +215,14 @@ class WatchTest {
 
     @Test
     void a_watcher_of_an_unknown_service_is_kept() {
-        var watcher = new Watcher<HealthCheckResponse>(Integer.MAX_VALUE);
+        var watcher = new StreamReader<HealthCheckResponse>(Integer.MAX_VALUE);
         HealthGrpc.newStub(open.channel)
                 .watch(HealthCheckRequest.newBuilder().setService("nope").build(), watcher);
         Eventually.holds(() -> assertThat(watcher.seen)
                 .extracting(HealthCheckResponse::getStatus)
                 .containsExactly(ServingStatus.SERVICE_UNKNOWN));
-        assertThat(watcher.ended).isNull();
+        assertThat(watcher.failure).isNull();
+        assertThat(watcher.completed).isFalse();
     }
 
     private TopologyWatcher watch(long knownEpoch, int wanted) {
@@ -245,54 +241,13 @@ class WatchTest {
         return watcher;
     }
 
-    private static final class TopologyWatcher extends Watcher<Topology> {
+    private static final class TopologyWatcher extends StreamReader<Topology> {
         TopologyWatcher(int wanted) {
             super(wanted);
         }
 
         List<Long> epochs() {
             return seen.stream().map(Topology::getEpoch).toList();
-        }
-    }
-
-    /** Receives only as many responses as the test requests, like a client with flow control. */
-    private static class Watcher<T> implements ClientResponseObserver<Object, T> {
-        final List<T> seen = new CopyOnWriteArrayList<>();
-        volatile Throwable ended;
-        private final int wanted;
-        private volatile ClientCallStreamObserver<?> call;
-
-        Watcher(int wanted) {
-            this.wanted = wanted;
-        }
-
-        void request(int more) {
-            call.request(more);
-        }
-
-        void cancel() {
-            call.cancel("the test is done with it", null);
-        }
-
-        @Override
-        public void beforeStart(ClientCallStreamObserver<Object> stream) {
-            call = stream;
-            stream.disableAutoRequestWithInitial(wanted);
-        }
-
-        @Override
-        public void onNext(T answer) {
-            seen.add(answer);
-        }
-
-        @Override
-        public void onError(Throwable failure) {
-            ended = failure;
-        }
-
-        @Override
-        public void onCompleted() {
-            ended = Status.OK.asException();
         }
     }
 }

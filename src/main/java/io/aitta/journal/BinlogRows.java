@@ -30,9 +30,6 @@ interface BinlogRows extends AutoCloseable {
      */
     List<EventRow> events(int replica, long from, long to, long maxBytes) throws SQLException;
 
-    /** The number of events and their bytes of payload. */
-    Binlogs.Size size(int replica) throws SQLException;
-
     /** The sequence number of the newest event that is there; 0 if none is. */
     long newest(int replica) throws SQLException;
 

@@ -27,9 +27,6 @@ public class Binlogs {
     /** One event, as bytes. */
     public record Row(long sequenceNumber, byte[] event) {}
 
-    /** A number of rows and their bytes of payload. */
-    public record Size(long rows, long bytes) {}
-
     // ---- reading ------------------------------------------------------------------------------------------------
 
     /**
@@ -46,11 +43,6 @@ public class Binlogs {
             }
             return found;
         });
-    }
-
-    /** The number of rows and the bytes of payload of a persistence id. */
-    public CompletionStage<Size> size(String persistenceId) {
-        return journal.read(persistenceId, new Size(0, 0), BinlogRows::size);
     }
 
     /** The size of the whole journal in bytes. In a database that nodes share, it is the size of all their journals. */

@@ -188,44 +188,27 @@ final class RocksRows implements BinlogRows {
 
     @Override
     public List<EventRow> events(int replica, long from, long to, long maxBytes) throws SQLException {
-        var found = new ArrayList<EventRow>();
-        each(EVENT, replica, from, to, maxBytes, (sequenceNumber, row) -> found.add(decode(sequenceNumber, row)));
-        return found;
+        return read(EVENT, replica, from, to, maxBytes);
     }
 
-    @Override
-    public Binlogs.Size size(int replica) throws SQLException {
-        var size = new long[2];
-        each(EVENT, replica, 0, Long.MAX_VALUE, Long.MAX_VALUE, (sequenceNumber, row) -> {
-            size[0]++;
-            size[1] += payloadBytes(row);
-        });
-        return new Binlogs.Size(size[0], size[1]);
-    }
-
-    private interface RowVisitor {
-        void visit(long sequenceNumber, byte[] row);
-    }
-
-    /** Visits rows in their order: as many as have {@code maxBytes} of payload together, but at least one. */
-    private void each(byte kind, int replica, long from, long to, long maxBytes, RowVisitor visitor)
-            throws SQLException {
+    /** Reads rows in their order: as many as have {@code maxBytes} of payload together, but at least one. */
+    private List<EventRow> read(byte kind, int replica, long from, long to, long maxBytes) throws SQLException {
         byte[] end = key(kind, replica, to);
-        database.whileOpen(db -> {
+        return database.whileOpen(db -> {
+            var found = new ArrayList<EventRow>();
             try (var rows = db.newIterator()) {
                 long bytes = 0;
                 for (rows.seek(key(kind, replica, from)); isUpTo(rows, end); rows.next()) {
                     byte[] row = rows.value();
-                    boolean isFirst = bytes == 0;
                     bytes += payloadBytes(row);
-                    if (bytes > maxBytes && !isFirst) {
-                        return null;
+                    if (bytes > maxBytes && !found.isEmpty()) {
+                        break;
                     }
-                    visitor.visit(RowKey.sequenceNumber(rowKey(rows)), row);
+                    found.add(decode(sequenceNumber(rows), row));
                 }
                 rows.status();
             }
-            return null;
+            return found;
         });
     }
 
@@ -233,44 +216,41 @@ final class RocksRows implements BinlogRows {
         return rows.isValid() && Arrays.compareUnsigned(rows.key(), end) <= 0;
     }
 
-    private static long rowKey(RocksIterator rows) {
-        return ByteBuffer.wrap(rows.key()).getLong(1);
+    private static long sequenceNumber(RocksIterator rows) {
+        return RowKey.sequenceNumber(ByteBuffer.wrap(rows.key()).getLong(1));
     }
 
     @Override
     public long newest(int replica) throws SQLException {
-        return database.whileOpen(db -> last(db, EVENT, replica, Long.MAX_VALUE));
+        return database.whileOpen(db -> last(db, replica, Long.MAX_VALUE));
     }
 
-    /** The sequence number of the last row up to one; 0 if there is none. */
-    private static long last(RocksDB db, byte kind, int replica, long to) throws RocksDBException {
+    /** The sequence number of the last event up to one; 0 if there is none. */
+    private static long last(RocksDB db, int replica, long to) throws RocksDBException {
         try (var rows = db.newIterator()) {
-            rows.seekForPrev(key(kind, replica, to));
+            rows.seekForPrev(key(EVENT, replica, to));
             rows.status();
-            boolean found = rows.isValid() && Arrays.compareUnsigned(rows.key(), key(kind, replica, 0)) >= 0;
-            return found ? RowKey.sequenceNumber(rowKey(rows)) : 0;
+            boolean found = rows.isValid() && Arrays.compareUnsigned(rows.key(), key(EVENT, replica, 0)) >= 0;
+            return found ? sequenceNumber(rows) : 0;
         }
     }
 
     /** Removes events with a single mark, however many there are. */
     @Override
     public long removeOldest(int replica, long toSequence) throws SQLException {
-        var range = new long[2];
-        database.whileOpen(db -> {
+        return database.whileOpen(db -> {
             try (var rows = db.newIterator()) {
                 rows.seek(key(EVENT, replica, 0));
                 rows.status();
-                boolean found = isUpTo(rows, key(EVENT, replica, toSequence));
-                range[0] = found ? RowKey.sequenceNumber(rowKey(rows)) : 1;
-                range[1] = found ? last(db, EVENT, replica, toSequence) : 0;
+                if (!isUpTo(rows, key(EVENT, replica, toSequence))) {
+                    return 0L;
+                }
+                long last = last(db, replica, toSequence);
+                byte[] lastKey = key(EVENT, replica, last);
+                changes.deleteRange(rows.key(), Arrays.copyOf(lastKey, lastKey.length + 1));
+                return last - sequenceNumber(rows) + 1;
             }
-            return null;
         });
-        if (range[1] >= range[0]) {
-            byte[] last = key(EVENT, replica, range[1]);
-            change(batch -> batch.deleteRange(key(EVENT, replica, range[0]), Arrays.copyOf(last, last.length + 1)));
-        }
-        return range[1] - range[0] + 1;
     }
 
     // ---- checkpoints --------------------------------------------------------------------------------------------
@@ -282,24 +262,17 @@ final class RocksRows implements BinlogRows {
 
     @Override
     public Optional<EventRow> checkpoint(int replica, long maxSequence, long maxMillis) throws SQLException {
-        var found = new EventRow[1];
-        each(CHECKPOINT, replica, 0, maxSequence, Long.MAX_VALUE, (sequenceNumber, row) -> {
-            var checkpoint = decode(sequenceNumber, row);
-            found[0] = checkpoint.writtenAtMillis() <= maxMillis ? checkpoint : found[0];
-        });
-        return Optional.ofNullable(found[0]);
+        return read(CHECKPOINT, replica, 0, maxSequence, Long.MAX_VALUE).stream()
+                .filter(checkpoint -> checkpoint.writtenAtMillis() <= maxMillis)
+                .reduce((older, newer) -> newer);
     }
 
     @Override
     public void removeCheckpoints(int replica, long fromSequence, long toSequence, long maxMillis) throws SQLException {
-        var old = new ArrayList<Long>();
-        each(CHECKPOINT, replica, fromSequence, toSequence, Long.MAX_VALUE, (sequenceNumber, row) -> {
-            if (decode(sequenceNumber, row).writtenAtMillis() <= maxMillis) {
-                old.add(sequenceNumber);
+        for (var checkpoint : read(CHECKPOINT, replica, fromSequence, toSequence, Long.MAX_VALUE)) {
+            if (checkpoint.writtenAtMillis() <= maxMillis) {
+                change(batch -> batch.delete(key(CHECKPOINT, replica, checkpoint.sequenceNumber())));
             }
-        });
-        for (long sequenceNumber : old) {
-            change(batch -> batch.delete(key(CHECKPOINT, replica, sequenceNumber)));
         }
     }
 

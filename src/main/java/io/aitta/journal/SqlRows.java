@@ -157,17 +157,6 @@ final class SqlRows implements BinlogRows {
     }
 
     @Override
-    public Binlogs.Size size(int replica) throws SQLException {
-        return first(
-                        "SELECT COUNT(*), COALESCE(SUM(OCTET_LENGTH(payload)), 0) FROM aitta_event"
-                                + " WHERE row_key BETWEEN ? AND ?",
-                        row -> new Binlogs.Size(row.getLong(1), row.getLong(2)),
-                        RowKey.of(replica, 0),
-                        RowKey.of(replica, RowKey.MAX_SEQUENCE))
-                .orElseThrow();
-    }
-
-    @Override
     public long newest(int replica) throws SQLException {
         return first(
                         "SELECT row_key FROM aitta_event WHERE row_key BETWEEN ? AND ? ORDER BY row_key DESC LIMIT 1",

@@ -90,8 +90,8 @@ abstract class JournalContract {
         add("b", 5, 10);
         assertThat(Rig.await(journal.binlogs().purge("a", 590))).isEqualTo(590);
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).first().isEqualTo(591L);
-        assertThat(Rig.await(journal.binlogs().size("a"))).isEqualTo(new Binlogs.Size(10, 100));
-        assertThat(Rig.await(journal.binlogs().size("b")).rows()).isEqualTo(5);
+        assertThat(Rig.rows(journal, "a")).hasSize(10).allMatch(row -> row.payload().length == 10);
+        assertThat(Rig.rows(journal, "b")).hasSize(5);
         restart();
         assertThat(add("a", 1, 10)).as("state from the snapshot").isEqualTo(601);
     }
@@ -161,7 +161,9 @@ abstract class JournalContract {
     @Test
     void aRowOfTheLargestSizeFitsAndOneThatIsLargerIsRefusedWithItsSize() {
         add("a", 1, EventRow.MAX_PAYLOAD);
-        assertThat(Rig.await(journal.binlogs().size("a")).bytes()).isEqualTo(EventRow.MAX_PAYLOAD);
+        assertThat(Rig.rows(journal, "a"))
+                .extracting(row -> row.payload().length)
+                .containsExactly(EventRow.MAX_PAYLOAD);
         assertThatThrownBy(() -> Rig.await(Rig.write(journal, "a", 2, new byte[EventRow.MAX_PAYLOAD + 1])))
                 .isInstanceOf(JournalException.class)
                 .hasMessageContaining("1000001 bytes")
@@ -179,7 +181,7 @@ abstract class JournalContract {
         }
         good.forEach(Rig::await);
         bad.forEach(write -> assertThatThrownBy(() -> Rig.await(write)).isNotNull());
-        assertThat(Rig.await(journal.binlogs().size("a")).rows()).isEqualTo(1);
-        assertThat(Rig.await(journal.binlogs().size("good-3")).rows()).isEqualTo(20);
+        assertThat(Rig.rows(journal, "a")).hasSize(1);
+        assertThat(Rig.rows(journal, "good-3")).hasSize(20);
     }
 }

@@ -23,6 +23,7 @@ final class ChunkSeal {
     static final int HEADER_READ = 1024;
 
     private static final byte[] START = "chunk:".getBytes(StandardCharsets.ISO_8859_1);
+    private static final String FLETCHER = ",fletcher:";
     private static final String KEY = ",seal:";
     private static final int SEAL_LENGTH = KEY.length() + 8;
 
@@ -32,15 +33,8 @@ final class ChunkSeal {
     record Header(int id, long version, int blocks) {}
 
     static boolean startsChunk(ByteBuffer buffer) {
-        if (buffer.remaining() < START.length) {
-            return false;
-        }
-        for (int i = 0; i < START.length; i++) {
-            if (buffer.get(buffer.position() + i) != START[i]) {
-                return false;
-            }
-        }
-        return true;
+        return buffer.remaining() >= START.length
+                && buffer.slice(buffer.position(), START.length).equals(ByteBuffer.wrap(START));
     }
 
     /** The header at the buffer's position, or null if there is none that can be read. */
@@ -106,14 +100,9 @@ final class ChunkSeal {
         map.put("block", Long.toHexString(block));
         map.put("chunk", Integer.toHexString(newest.id()));
         map.put("version", Long.toHexString(newest.version()));
-        StringBuilder text = new StringBuilder();
-        map.forEach((key, value) ->
-                text.append(text.isEmpty() ? "" : ",").append(key).append(':').append(value));
-        byte[] bytes = text.toString().getBytes(StandardCharsets.ISO_8859_1);
-        text.append(",fletcher:")
-                .append(Integer.toHexString(DataUtils.getFletcher32(bytes, 0, bytes.length)))
-                .append('\n');
-        byte[] whole = text.toString().getBytes(StandardCharsets.ISO_8859_1);
+        String text =
+                DataUtils.appendMap(new StringBuilder(), new HashMap<>(map)).toString();
+        byte[] whole = (text + FLETCHER + fletcher(text) + "\n").getBytes(StandardCharsets.ISO_8859_1);
         ByteBuffer header = ByteBuffer.allocate(2 * BLOCK);
         header.put(0, whole).put(BLOCK, whole);
         return header;
@@ -136,13 +125,18 @@ final class ChunkSeal {
 
     private static Map<String, String> wholeFileHeader(byte[] block) {
         String text = new String(block, StandardCharsets.ISO_8859_1).trim();
-        int fletcher = text.lastIndexOf(",fletcher:");
-        if (fletcher < 0) {
+        int at = text.lastIndexOf(FLETCHER);
+        if (at < 0) {
             return null;
         }
-        byte[] bytes = text.substring(0, fletcher).getBytes(StandardCharsets.ISO_8859_1);
-        String expected = Integer.toHexString(DataUtils.getFletcher32(bytes, 0, bytes.length));
-        return text.substring(fletcher + 10).equals(expected) ? parse(text.substring(0, fletcher)) : null;
+        String fields = text.substring(0, at);
+        return text.substring(at + FLETCHER.length()).equals(fletcher(fields)) ? parse(fields) : null;
+    }
+
+    /** H2's checksum of the fields of a file header. */
+    private static String fletcher(String fields) {
+        byte[] bytes = fields.getBytes(StandardCharsets.ISO_8859_1);
+        return Integer.toHexString(DataUtils.getFletcher32(bytes, 0, bytes.length));
     }
 
     private static Map<String, String> parse(String text) {
@@ -160,16 +154,11 @@ final class ChunkSeal {
         if (!startsChunk(buffer)) {
             return null;
         }
-        int end = Math.min(HEADER_READ, buffer.remaining());
-        StringBuilder text = new StringBuilder(200);
-        for (int i = 0; i < end; i++) {
-            byte b = buffer.get(buffer.position() + i);
-            if (b == '\n') {
-                return text.toString();
-            }
-            text.append((char) (b & 0xff));
-        }
-        return null;
+        var bytes = new byte[Math.min(HEADER_READ, buffer.remaining())];
+        buffer.get(buffer.position(), bytes);
+        String text = new String(bytes, StandardCharsets.ISO_8859_1);
+        int end = text.indexOf('\n');
+        return end < 0 ? null : text.substring(0, end);
     }
 
     private static int checksum(ByteBuffer chunk) {
@@ -179,8 +168,6 @@ final class ChunkSeal {
     }
 
     private static void put(ByteBuffer chunk, int at, String text) {
-        for (int i = 0; i < text.length(); i++) {
-            chunk.put(chunk.position() + at + i, (byte) text.charAt(i));
-        }
+        chunk.put(chunk.position() + at, text.getBytes(StandardCharsets.ISO_8859_1));
     }
 }

@@ -2,14 +2,12 @@ package io.aitta.journal;
 
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
+import io.aitta.config.FileLocks;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -41,8 +39,10 @@ final class H2Database extends SqlDatabase {
     private static final int POOR_FILL_PERCENT = 50;
 
     private final JournalSettings settings;
+
+    /** Holds the lock of the directory; null while it is not locked. */
     private FileChannel lockFile;
-    private FileLock lock;
+
     private Database database;
     /**
      * Part of the database's name in H2, different for each opening. If a connection from before a failure is used again, H2
@@ -148,39 +148,30 @@ final class H2Database extends SqlDatabase {
     }
 
     private void lockDirectory() {
-        if (lock != null) {
+        if (lockFile != null) {
             return;
         }
-        Path path = settings.directory().resolve("lock");
         try {
             Files.createDirectories(settings.directory(), DataDirectory.OF_OWNER);
-            lockFile = FileChannel.open(path, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-            lock = lockFile.tryLock();
-        } catch (OverlappingFileLockException e) {
-            lock = null;
+            lockFile = FileLocks.lock(
+                    settings.directory().resolve("lock"),
+                    byThisProcess -> new JournalException("the journal in " + settings.directory()
+                            + " is in use by another process; two nodes cannot share a data directory"));
         } catch (IOException e) {
             throw new JournalException("the journal directory " + settings.directory() + " cannot be written: " + e, e);
-        }
-        if (lock == null) {
-            closeLockFile();
-            throw new JournalException("the journal in " + settings.directory()
-                    + " is in use by another process; two nodes cannot share a data directory");
         }
     }
 
     private void unlockDirectory() {
-        if (lock != null) {
-            closeLockFile();
-            lock = null;
+        if (lockFile == null) {
+            return;
         }
-    }
-
-    private void closeLockFile() {
         try {
             lockFile.close();
         } catch (IOException e) {
             LOG.warn("closing the lock file of {} failed", settings.directory(), e);
         }
+        lockFile = null;
     }
 
     @Override
@@ -206,7 +197,7 @@ final class H2Database extends SqlDatabase {
 
     @Override
     public boolean tidy() throws SQLException {
-        MVStore store = databaseOf(writer()).getStore().getMvStore();
+        MVStore store = storeOf(writer());
         FileStore<?> file = store.getFileStore();
         if (file.size() <= settings.compactAboveBytes()) {
             return false;
@@ -250,6 +241,10 @@ final class H2Database extends SqlDatabase {
         try (Statement statement = connection.createStatement()) {
             statement.execute("SHUTDOWN");
         }
+    }
+
+    static MVStore storeOf(Connection connection) throws SQLException {
+        return databaseOf(connection).getStore().getMvStore();
     }
 
     private static Database databaseOf(Connection connection) throws SQLException {

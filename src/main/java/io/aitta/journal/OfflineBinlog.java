@@ -12,8 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import org.h2.engine.SessionLocal;
-import org.h2.jdbc.JdbcConnection;
 
 /**
  * Reads the binlogs of a node that is not running, to look for damage. It writes nothing. For binlogs in PostgreSQL, use
@@ -112,12 +110,7 @@ public final class OfflineBinlog implements AutoCloseable {
     }
 
     private static void check(SqlRows rows, Path file, long newest) throws SQLException {
-        long opened = ((SessionLocal)
-                        rows.connection().unwrap(JdbcConnection.class).getSession())
-                .getDatabase()
-                .getStore()
-                .getMvStore()
-                .getCurrentVersion();
+        long opened = H2Database.storeOf(rows.connection()).getCurrentVersion();
         if (opened < newest) {
             throw new JournalException("the journal file " + file + " is damaged: version " + newest
                     + " was written to it, and only version " + opened + " can be read");

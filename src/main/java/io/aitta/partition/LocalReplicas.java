@@ -1,11 +1,14 @@
 package io.aitta.partition;
 
+import com.google.common.collect.EvictingQueue;
+import com.google.common.collect.Queues;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.partition.peer.DiskRooms;
 import io.aitta.partition.peer.NodeClock;
 import java.util.Collection;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -14,6 +17,8 @@ import java.util.function.Consumer;
 
 /** The replicas that live on this node. Thread-safe. */
 public final class LocalReplicas {
+    private static final int HAND_OVERS_KEPT = 1_000;
+
     private final NodeClock clock;
     private final DiskRooms disks;
     private final Map<PartitionId, LocalReplica> replicas = new ConcurrentHashMap<>();
@@ -22,7 +27,7 @@ public final class LocalReplicas {
 
     private final Set<PartitionId> leaving = ConcurrentHashMap.newKeySet();
     private final Set<PartitionId> unsure = ConcurrentHashMap.newKeySet();
-    private final HandOverTimes handOvers = new HandOverTimes();
+    private final Queue<Long> handOvers = Queues.synchronizedQueue(EvictingQueue.create(HAND_OVERS_KEPT));
     /** Keys read from replicas of this node since it was started. */
     final LongAdder readsServed = new LongAdder();
     /** Operations that primaries of this node put in order since it was started. */
@@ -47,8 +52,11 @@ public final class LocalReplicas {
         return disks;
     }
 
-    /** How long requests waited for new primaries. */
-    public HandOverTimes handOvers() {
+    /**
+     * The durations of the last {@value #HAND_OVERS_KEPT} hand-overs from primaries of this node, in nanoseconds, the newest
+     * last: from the moment when requests began to wait until they were forwarded to the new primary. Copy it to iterate.
+     */
+    public Queue<Long> handOvers() {
         return handOvers;
     }
 

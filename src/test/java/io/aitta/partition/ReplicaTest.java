@@ -264,10 +264,10 @@ class ReplicaTest {
                 .hasSize(2);
         passedOn.expectMessageClass(Replica.Read.class);
         KIT.createTestProbe().awaitAssert(() -> {
-            assertThat(replicas.handOvers().newest()).hasSize(1);
+            assertThat(List.copyOf(replicas.handOvers())).hasSize(1);
             return null;
         });
-        assertThat(Duration.ofNanos(replicas.handOvers().newest().get(0)))
+        assertThat(Duration.ofNanos(replicas.handOvers().element()))
                 .isBetween(Duration.ofMillis(60), Duration.ofSeconds(20));
         // Later writes are passed on, too.
         write(1, false);
@@ -289,7 +289,7 @@ class ReplicaTest {
         write(1, false);
         front.tell(Replica.Signal.BATCH_APPENDED);
         passedOn.expectMessageClass(Replica.Write.class);
-        assertThat(replicas.handOvers().newest()).isEmpty();
+        assertThat(List.copyOf(replicas.handOvers())).isEmpty();
     }
 
     @Test

@@ -79,8 +79,8 @@ class UnseenMovesTest {
     }
 
     private static List<Long> handOvers() {
-        var times = new ArrayList<>(n1.replicas.handOvers().newest());
-        times.addAll(n2.replicas.handOvers().newest());
+        var times = new ArrayList<>(n1.replicas.handOvers());
+        times.addAll(n2.replicas.handOvers());
         return times;
     }
 

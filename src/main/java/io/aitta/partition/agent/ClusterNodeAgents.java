@@ -1,5 +1,7 @@
 package io.aitta.partition.agent;
 
+import com.google.common.collect.Iterables;
+import com.google.common.collect.Lists;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.topology.conductor.PartitionReport;
@@ -9,13 +11,15 @@ import io.aitta.metrics.SlowRequest;
 import io.aitta.partition.Declined;
 import io.aitta.partition.peer.NodeCalls;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * The {@link NodeAgents} of a cluster. A question that is too large for one message is sent in several messages, one after the
@@ -33,35 +37,22 @@ public final class ClusterNodeAgents implements NodeAgents {
     @Override
     public CompletionStage<List<PartitionReport>> reports(
             NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        return inPieces(List.copyOf(partitions), limit, (piece, left) -> calls.<NodeAgent.Reports>ask(
-                        node,
-                        NodeAgent.NAME,
-                        left,
-                        replyTo -> new NodeAgent.GetReports(piece, left.toMillis(), replyTo))
+        return inPieces(List.copyOf(partitions), limit, (piece, left) -> this.<NodeAgent.Reports>ask(
+                        node, left, replyTo -> new NodeAgent.GetReports(piece, left.toMillis(), replyTo))
                 .thenApply(answer -> answer.map(NodeAgent.Reports::reports).orElse(List.of())));
     }
 
     @Override
     public CompletionStage<List<Declined>> perform(NodeId node, List<StepOrder> orders, Duration limit) {
-        orders.stream()
-                .filter(order -> !order.primary().equals(node))
-                .findFirst()
-                .ifPresent(stray -> {
-                    throw new IllegalArgumentException(stray + " is for " + stray.primary() + ", not for " + node);
-                });
-        return inPieces(orders, limit, (piece, left) -> calls.<NodeAgent.Performed>ask(
-                        node,
-                        NodeAgent.NAME,
-                        left,
-                        replyTo -> new NodeAgent.PerformOrders(piece, left.toMillis(), replyTo))
-                .thenApply(answer ->
-                        answer.map(performed -> declined(piece, performed)).orElseGet(() -> unanswered(node, piece))));
-    }
-
-    private static List<Declined> declined(List<StepOrder> orders, NodeAgent.Performed performed) {
-        return performed.declined().stream()
-                .map(one -> new Declined(orders.get(one.place()), one.reason(), one.message()))
-                .toList();
+        for (var order : orders) {
+            if (!order.primary().equals(node)) {
+                throw new IllegalArgumentException(order + " is for " + order.primary() + ", not for " + node);
+            }
+        }
+        return inPieces(List.copyOf(orders), limit, (piece, left) -> this.<NodeAgent.Performed>ask(
+                        node, left, replyTo -> new NodeAgent.PerformOrders(piece, left.toMillis(), replyTo))
+                .thenApply(
+                        answer -> answer.map(NodeAgent.Performed::declined).orElseGet(() -> unanswered(node, piece))));
     }
 
     private static List<Declined> unanswered(NodeId node, List<StepOrder> orders) {
@@ -73,59 +64,32 @@ public final class ClusterNodeAgents implements NodeAgents {
     @Override
     public CompletionStage<Optional<NodeReport>> describe(
             NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        long untilNanos = System.nanoTime() + limit.toNanos();
-        var all = List.copyOf(partitions);
-        var replicas = new ArrayList<ReplicaReport>();
-        if (all.size() <= NodeAgent.MAX_PER_MESSAGE) {
-            return describe(node, all, null, replicas, untilNanos);
-        }
-        // Every answer has the same report on the node itself, so the last one is used.
-        CompletionStage<Optional<NodeReport>> last = CompletableFuture.completedFuture(Optional.empty());
-        for (int from = 0; from < all.size(); from += NodeAgent.MAX_PER_MESSAGE) {
-            var piece = all.subList(from, Math.min(all.size(), from + NodeAgent.MAX_PER_MESSAGE));
-            boolean isFirst = from == 0;
-            last = last.thenCompose(before -> isFirst || before.isPresent()
-                    ? describe(node, piece, null, replicas, untilNanos)
-                    : CompletableFuture.completedFuture(before));
-        }
-        return last;
+        return describe(node, List.copyOf(partitions), null, System.nanoTime() + limit.toNanos());
     }
 
-    /** @param replicas reports from the earlier messages; this method adds those from this message and the following ones */
+    /** Asks until all replicas are described. Every answer has a report on the node itself, and the last one is used. */
     private CompletionStage<Optional<NodeReport>> describe(
-            NodeId node,
-            List<PartitionId> partitions,
-            PartitionId after,
-            List<ReplicaReport> replicas,
-            long untilNanos) {
-        return calls.<NodeAgent.Described>ask(
-                        node,
-                        NodeAgent.NAME,
-                        left(untilNanos),
-                        replyTo -> new NodeAgent.Describe(partitions, after, replyTo))
+            NodeId node, List<PartitionId> partitions, PartitionId after, long untilNanos) {
+        var piece = partitions.subList(0, Math.min(partitions.size(), NodeAgent.MAX_PER_MESSAGE));
+        var rest = partitions.subList(piece.size(), partitions.size());
+        return this.<NodeAgent.Described>ask(
+                        node, left(untilNanos), replyTo -> new NodeAgent.Describe(piece, after, replyTo))
                 .thenCompose(answer -> {
-                    if (answer.isEmpty()) {
-                        return CompletableFuture.completedFuture(Optional.empty());
+                    if (answer.isEmpty() || !answer.get().more() && rest.isEmpty()) {
+                        return CompletableFuture.completedFuture(answer.map(NodeAgent.Described::report));
                     }
-                    var report = answer.get().report();
-                    replicas.addAll(report.replicas());
-                    return answer.get().more()
-                            ? describe(
-                                    node,
-                                    partitions,
-                                    report.replicas()
-                                            .get(report.replicas().size() - 1)
-                                            .partition(),
-                                    replicas,
-                                    untilNanos)
-                            : CompletableFuture.completedFuture(Optional.of(report.with(List.copyOf(replicas))));
+                    // The replicas of a piece fit into one answer, so more only follow if all replicas were asked for.
+                    var told = answer.get().report().replicas();
+                    var last = answer.get().more() ? Iterables.getLast(told).partition() : null;
+                    return describe(node, rest, last, untilNanos)
+                            .thenApply(later -> later.map(report -> report.after(told)));
                 });
     }
 
     @Override
     public CompletionStage<Optional<Vitals>> vitals(NodeId node, Duration limit) {
         long asked = System.currentTimeMillis();
-        return calls.<NodeAgent.VitalSigns>ask(node, NodeAgent.NAME, limit, NodeAgent.GetVitals::new)
+        return ask(node, limit, NodeAgent.GetVitals::new)
                 .thenApply(answer -> answer.map(signs -> {
                     long answered = System.currentTimeMillis();
                     long tookMillis = Math.max(0, answered - asked);
@@ -141,53 +105,49 @@ public final class ClusterNodeAgents implements NodeAgents {
 
     @Override
     public CompletionStage<Optional<NodeFigures>> figures(NodeId node, Duration limit) {
-        return calls.<NodeAgent.Figures>ask(node, NodeAgent.NAME, limit, NodeAgent.GetFigures::new)
-                .thenApply(answer -> answer.map(NodeAgent.Figures::figures));
+        return ask(node, limit, NodeAgent.GetFigures::new).thenApply(answer -> answer.map(NodeAgent.Figures::figures));
     }
 
     @Override
     public CompletionStage<Optional<List<SlowRequest>>> slow(NodeId node, String table, int most, Duration limit) {
-        return calls.<NodeAgent.SlowRequests>ask(
-                        node, NodeAgent.NAME, limit, replyTo -> new NodeAgent.GetSlowRequests(table, most, replyTo))
+        return this.<NodeAgent.SlowRequests>ask(
+                        node, limit, replyTo -> new NodeAgent.GetSlowRequests(table, most, replyTo))
                 .thenApply(answer -> answer.map(NodeAgent.SlowRequests::requests));
     }
 
     @Override
     public CompletionStage<Optional<Digest>> beginDigest(
             NodeId node, PartitionId partition, String comparison, Duration limit) {
-        return askDigest(node, partition, comparison, true, limit);
+        return ask(
+                node,
+                limit,
+                replyTo -> new NodeAgent.GetDigest(partition, comparison, true, limit.toMillis(), replyTo));
     }
 
     @Override
     public CompletionStage<Optional<Digest>> digest(
             NodeId node, PartitionId partition, String comparison, Duration limit) {
-        return askDigest(node, partition, comparison, false, limit);
-    }
-
-    private CompletionStage<Optional<Digest>> askDigest(
-            NodeId node, PartitionId partition, String comparison, boolean begin, Duration limit) {
-        return calls.<NodeAgent.DigestReply>ask(
-                        node,
-                        NodeAgent.NAME,
-                        limit,
-                        replyTo -> new NodeAgent.GetDigest(partition, comparison, begin, limit.toMillis(), replyTo))
-                .thenApply(answer -> answer.map(NodeAgent.DigestReply::digest));
+        return ask(
+                node,
+                limit,
+                replyTo -> new NodeAgent.GetDigest(partition, comparison, false, limit.toMillis(), replyTo));
     }
 
     // ---- asking -------------------------------------------------------------------------------------------------
+
+    private <A> CompletionStage<Optional<A>> ask(
+            NodeId node, Duration limit, Function<ActorRef<A>, NodeAgent.Command> question) {
+        return calls.ask(node, NodeAgent.NAME, limit, question);
+    }
 
     private static <Q, A> CompletionStage<List<A>> inPieces(
             List<Q> all, Duration limit, BiFunction<List<Q>, Duration, CompletionStage<List<A>>> asking) {
         long untilNanos = System.nanoTime() + limit.toNanos();
         CompletionStage<List<A>> answers = CompletableFuture.completedFuture(List.of());
-        for (int from = 0; from < all.size(); from += NodeAgent.MAX_PER_MESSAGE) {
-            var piece = List.copyOf(all.subList(from, Math.min(all.size(), from + NodeAgent.MAX_PER_MESSAGE)));
-            answers = answers.thenCompose(
-                    before -> asking.apply(piece, left(untilNanos)).thenApply(more -> {
-                        var joined = new ArrayList<>(before);
-                        joined.addAll(more);
-                        return joined;
-                    }));
+        for (var piece : Lists.partition(all, NodeAgent.MAX_PER_MESSAGE)) {
+            answers = answers.thenCompose(before -> asking.apply(piece, left(untilNanos))
+                    .thenApply(more ->
+                            Stream.concat(before.stream(), more.stream()).toList()));
         }
         return answers;
     }

@@ -35,7 +35,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -75,10 +74,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     record PerformOrders(List<StepOrder> orders, long limitMillis, ActorRef<Performed> replyTo)
             implements Command, CborMessage {}
 
-    /** The orders that were not begun, by their position in the request. */
-    record Performed(List<NotBegun> declined) implements CborMessage {}
-
-    record NotBegun(int place, String reason, String message) {}
+    /** The orders that were not begun. */
+    record Performed(List<Declined> declined) implements CborMessage {}
 
     /**
      * @param partitions the partitions to describe; empty: all
@@ -108,10 +105,12 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * @param limitMillis how long the caller waits
      */
     record GetDigest(
-            PartitionId partition, String comparison, boolean begin, long limitMillis, ActorRef<DigestReply> replyTo)
-            implements Command, CborMessage {}
-
-    record DigestReply(NodeAgents.Digest digest) implements CborMessage {}
+            PartitionId partition,
+            String comparison,
+            boolean begin,
+            long limitMillis,
+            ActorRef<NodeAgents.Digest> replyTo)
+            implements Command, ReplicaDigester.Command, CborMessage {}
 
     private enum Sample implements Command {
         INSTANCE
@@ -210,12 +209,14 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     // ---- orders -------------------------------------------------------------------------------------------------
 
     private Behavior<Command> onPerform(PerformOrders ask) {
-        var answers = new ArrayList<CompletableFuture<Optional<Declined>>>();
-        ask.orders().forEach(order -> answers.add(hand(order)));
+        var orders = ask.orders();
+        var answers = orders.stream().map(this::hand).toList();
         whenAnswered(answers, ask.limitMillis(), () -> {
-            var declined = new ArrayList<NotBegun>();
-            for (int place = 0; place < answers.size(); place++) {
-                declined(place, answers.get(place), declined::add);
+            var declined = new ArrayList<Declined>();
+            for (int i = 0; i < orders.size(); i++) {
+                var late =
+                        new Declined(orders.get(i), "NO_ANSWER", "the replica on " + self + " did not answer in time");
+                answers.get(i).getNow(Optional.of(late)).ifPresent(declined::add);
             }
             ask.replyTo().tell(new Performed(declined));
         });
@@ -234,14 +235,6 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                     order, "NOT_WANTED", "the topology of epoch " + known.epoch() + " does not ask for this change")));
         }
         return replica.perform(order);
-    }
-
-    private void declined(int place, CompletableFuture<Optional<Declined>> answer, Consumer<NotBegun> to) {
-        if (answer.isDone()) {
-            answer.join().ifPresent(why -> to.accept(new NotBegun(place, why.reason(), why.message())));
-        } else {
-            to.accept(new NotBegun(place, "NO_ANSWER", "the replica on " + self + " did not answer in time"));
-        }
     }
 
     // ---- descriptions -------------------------------------------------------------------------------------------
@@ -275,7 +268,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                                     writes,
                                     reads,
                                     ManagementFactory.getRuntimeMXBean().getUptime(),
-                                    more ? List.of() : replicas.handOvers().newest()),
+                                    more ? List.of() : List.copyOf(replicas.handOvers())),
                             more));
         });
         return this;
@@ -313,7 +306,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     }
 
     private Behavior<Command> onDigest(GetDigest ask) {
-        digester.tell(new ReplicaDigester.Ask(ask));
+        digester.tell(ask);
         return this;
     }
 

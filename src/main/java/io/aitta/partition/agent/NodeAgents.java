@@ -1,6 +1,7 @@
 package io.aitta.partition.agent;
 
 import com.google.protobuf.ByteString;
+import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
@@ -15,6 +16,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.Stream;
 
 /**
  * Reaches the replicas of any node, for the orchestrator and for the Admin service. The {@link NodeAgent} of each node answers.
@@ -90,7 +92,8 @@ public interface NodeAgents {
      * @param content null unless {@code state} is DONE
      * @param message the error, if {@code state} is FAILED
      */
-    record Digest(State state, long index, long term, ContentDigest.Content content, String message) {
+    record Digest(State state, long index, long term, ContentDigest.Content content, String message)
+            implements CborMessage {
         public enum State {
             /** Waiting for the marker. */
             WAITING,
@@ -109,8 +112,8 @@ public interface NodeAgents {
      *
      * @param storeBytes size of the store on disk
      * @param journalBytes size of the journal on disk
-     * @param handOvers durations of the last hand-overs from primaries of this node, at most 1,000, in nanoseconds, as in
-     *     {@link io.aitta.partition.HandOverTimes}
+     * @param handOvers durations of the last hand-overs from primaries of this node, in nanoseconds, as in
+     *     {@link io.aitta.partition.LocalReplicas#handOvers}
      */
     record NodeReport(
             NodeId node,
@@ -121,9 +124,11 @@ public interface NodeAgents {
             double readsPerSecond,
             long uptimeMillis,
             List<Long> handOvers) {
-        NodeReport with(List<ReplicaReport> others) {
+        /** This report, with the replicas of earlier messages before its own. */
+        NodeReport after(List<ReplicaReport> earlier) {
+            var all = Stream.concat(earlier.stream(), replicas.stream()).toList();
             return new NodeReport(
-                    node, others, storeBytes, journalBytes, writesPerSecond, readsPerSecond, uptimeMillis, handOvers);
+                    node, all, storeBytes, journalBytes, writesPerSecond, readsPerSecond, uptimeMillis, handOvers);
         }
     }
 

@@ -7,7 +7,7 @@ import io.aitta.core.replication.Entry;
 import io.aitta.partition.CopyLimits;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
-import io.aitta.partition.agent.NodeAgent.DigestReply;
+import io.aitta.partition.agent.NodeAgent.GetDigest;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.agent.NodeAgents.Digest.State;
 import io.aitta.store.ContentDigest;
@@ -52,9 +52,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     private static final Duration KEPT = Duration.ofMinutes(5);
     private static final Duration TIDY = Duration.ofSeconds(5);
 
-    sealed interface Command {}
-
-    record Ask(NodeAgent.GetDigest what) implements Command {}
+    sealed interface Command permits GetDigest, Taken, NotTaken, NoLonger, Own {}
 
     private record Key(PartitionId partition, String comparison) {}
 
@@ -62,7 +60,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
 
     private record NotTaken(Key key, String why) implements Command {}
 
-    private record NoLonger(Key key, ActorRef<DigestReply> asking) implements Command {}
+    private record NoLonger(Key key, ActorRef<Digest> asking) implements Command {}
 
     private enum Own implements Command {
         READ_ON,
@@ -73,7 +71,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         final Key key;
         final long begunNanos = System.nanoTime();
         final ContentDigest digest = new ContentDigest();
-        final List<ActorRef<DigestReply>> asking = new ArrayList<>();
+        final List<ActorRef<Digest>> asking = new ArrayList<>();
         long askedNanos = begunNanos;
         Runnable stopWaiting = () -> {};
         /** The snapshot to read; null before the marker was applied, and after reading. */
@@ -115,7 +113,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Ask.class, this::onAsk)
+                .onMessage(GetDigest.class, this::onAsk)
                 .onMessage(Taken.class, this::onTaken)
                 .onMessage(NotTaken.class, this::onNotTaken)
                 .onMessage(NoLonger.class, this::onNoLonger)
@@ -127,25 +125,24 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
 
     // ---- requests -----------------------------------------------------------------------------------------------
 
-    private Behavior<Command> onAsk(Ask ask) {
-        var what = ask.what();
-        var key = new Key(what.partition(), what.comparison());
+    private Behavior<Command> onAsk(GetDigest ask) {
+        var key = new Key(ask.partition(), ask.comparison());
         var run = runs.get(key);
-        if (run == null && !what.begin()) {
-            what.replyTo().tell(new DigestReply(Digest.failed("it was not told to take part in this comparison")));
+        if (run == null && !ask.begin()) {
+            ask.replyTo().tell(Digest.failed("it was not told to take part in this comparison"));
         } else if (run == null) {
-            what.replyTo().tell(new DigestReply(begin(key)));
-        } else if (what.begin() || run.isOver() || run.asking.size() >= MAX_ASKING) {
+            ask.replyTo().tell(begin(key));
+        } else if (ask.begin() || run.isOver() || run.asking.size() >= MAX_ASKING) {
             run.askedNanos = System.nanoTime();
-            what.replyTo().tell(new DigestReply(run.now));
+            ask.replyTo().tell(run.now);
         } else {
             run.askedNanos = System.nanoTime();
-            run.asking.add(what.replyTo());
-            long margin = Math.min(100, what.limitMillis() / 4);
+            run.asking.add(ask.replyTo());
+            long margin = Math.min(100, ask.limitMillis() / 4);
             timers.startSingleTimer(
-                    what.replyTo(),
-                    new NoLonger(key, what.replyTo()),
-                    Duration.ofMillis(Math.max(1, what.limitMillis() - margin)));
+                    ask.replyTo(),
+                    new NoLonger(key, ask.replyTo()),
+                    Duration.ofMillis(Math.max(1, ask.limitMillis() - margin)));
         }
         return this;
     }
@@ -194,7 +191,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     private Behavior<Command> onNoLonger(NoLonger noLonger) {
         var run = runs.get(noLonger.key());
         if (run != null && run.asking.remove(noLonger.asking())) {
-            noLonger.asking().tell(new DigestReply(run.now));
+            noLonger.asking().tell(run.now);
         }
         return this;
     }
@@ -269,7 +266,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         }
         run.asking.forEach(asking -> {
             timers.cancel(asking);
-            asking.tell(new DigestReply(digest));
+            asking.tell(digest);
         });
         run.asking.clear();
     }

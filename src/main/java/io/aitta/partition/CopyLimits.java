@@ -1,6 +1,7 @@
 package io.aitta.partition;
 
 import io.aitta.config.Settings;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -18,7 +19,7 @@ public final class CopyLimits {
     final Pace sending;
     final Pace fetching;
     private final Pace comparing;
-    private int fetches;
+    private final Semaphore fetches;
 
     /**
      * @param copiesAtOnce maximum number, at least 1
@@ -26,6 +27,7 @@ public final class CopyLimits {
      */
     public CopyLimits(int copiesAtOnce, long bytesPerSecond) {
         this.copiesAtOnce = copiesAtOnce;
+        this.fetches = new Semaphore(copiesAtOnce);
         this.sending = new Pace(bytesPerSecond);
         this.fetching = new Pace(bytesPerSecond);
         this.comparing = new Pace(bytesPerSecond);
@@ -52,16 +54,12 @@ public final class CopyLimits {
     }
 
     /** @return false if the maximum number of fetches is in progress; if true, the caller must call {@link #endFetch} later */
-    synchronized boolean beginFetch() {
-        if (fetches >= copiesAtOnce) {
-            return false;
-        }
-        fetches++;
-        return true;
+    boolean beginFetch() {
+        return fetches.tryAcquire();
     }
 
-    synchronized void endFetch() {
-        fetches--;
+    void endFetch() {
+        fetches.release();
     }
 
     /** Computes the delays that keep a transfer within its bandwidth. */

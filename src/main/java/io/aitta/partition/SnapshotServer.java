@@ -40,10 +40,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record Pull(PartitionId partition, long copy, byte[] afterRow, ActorRef<Reply> replyTo)
             implements Command, CborMessage {}
 
-    /** The receiver needs the copy no more. If this is lost, the copy is closed after a while. */
+    /** The receiver needs the copy no more. In case this is lost, a timer sends it too after {@link #IDLE_LIMIT}. */
     record GiveUp(long copy) implements Command, CborMessage {}
-
-    private record CloseIdle() implements Command {}
 
     /** A chunk may be sent now. */
     private record Send(long copy, Chunk chunk) implements Command {}
@@ -59,7 +57,6 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     private static final class Open {
         final ReplicaStore.View snapshot;
         final long totalBytes;
-        long usedNanos;
         /** Where the receiver waits for the next chunk. */
         ActorRef<Reply> receiver;
 
@@ -85,7 +82,6 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         this.replicas = replicas;
         this.limits = limits;
         this.timers = timers;
-        timers.startTimerWithFixedDelay(new CloseIdle(), IDLE_LIMIT.dividedBy(3));
     }
 
     @Override
@@ -94,7 +90,6 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
                 .onMessage(Pull.class, this::onPull)
                 .onMessage(Send.class, this::onSend)
                 .onMessage(GiveUp.class, this::onGiveUp)
-                .onMessage(CloseIdle.class, idle -> onCloseIdle())
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
@@ -132,7 +127,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private void send(Pull pull, Open copy) {
-        copy.usedNanos = replicas.clock().nanos();
+        timers.startSingleTimer(new GiveUp(pull.copy()), IDLE_LIMIT);
         copy.receiver = pull.replyTo();
         if (timers.isTimerActive(pull.copy())) {
             // The chunk was requested again before it was sent.
@@ -140,7 +135,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         }
         var rows = copy.snapshot.next(pull.afterRow(), CHUNK_BYTES);
         var chunk = new Chunk(copy.snapshot.mark(), rows, copy.totalBytes);
-        long wait = limits.sending.nanosBefore(rows.rows().length, copy.usedNanos);
+        long wait =
+                limits.sending.nanosBefore(rows.rows().length, replicas.clock().nanos());
         if (wait > 0) {
             timers.startSingleTimer(pull.copy(), new Send(pull.copy(), chunk), Duration.ofNanos(wait));
         } else {
@@ -149,14 +145,13 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private Behavior<Command> onSend(Send send) {
-        var copy = open.get(send.copy());
-        if (copy != null) {
-            copy.receiver.tell(send.chunk());
-        }
+        open.get(send.copy()).receiver.tell(send.chunk());
         return this;
     }
 
     private void close(long copy) {
+        timers.cancel(copy);
+        timers.cancel(new GiveUp(copy));
         var found = open.remove(copy);
         if (found != null) {
             found.snapshot.close();
@@ -164,18 +159,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     }
 
     private Behavior<Command> onGiveUp(GiveUp giveUp) {
-        timers.cancel(giveUp.copy());
         close(giveUp.copy());
-        return this;
-    }
-
-    private Behavior<Command> onCloseIdle() {
-        long oldest = replicas.clock().nanos() - IDLE_LIMIT.toNanos();
-        open.entrySet().stream()
-                .filter(entry -> entry.getValue().usedNanos - oldest < 0)
-                .map(Map.Entry::getKey)
-                .toList()
-                .forEach(this::close);
         return this;
     }
 

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.testkit.typed.javadsl.ManualTime;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The copies of a node that makes one at a time. Messages between nodes may be lost, so any chunk may be asked for again. */
 class SnapshotServerTest {
-    private static final ActorTestKit KIT = ActorTestKit.create();
+    private static final ActorTestKit KIT = ActorTestKit.create(ManualTime.config());
 
     @TempDir
     Path directory;
@@ -86,6 +87,19 @@ class SnapshotServerTest {
         assertThat(ask(2, null)).isInstanceOf(NotNow.class);
         server.tell(new SnapshotServer.GiveUp(1));
         assertThat(ask(1, after)).as("a copy that was closed").isInstanceOf(NotNow.class);
+        assertThat(ask(2, null)).isInstanceOf(Chunk.class);
+    }
+
+    @Test
+    void aCopyIsClosedHalfAMinuteAfterTheLastRequest() {
+        var time = ManualTime.get(KIT.system());
+        byte[] after = ((Chunk) ask(1, null)).rows().lastRow();
+        for (int i = 0; i < 2; i++) {
+            time.timePasses(Duration.ofSeconds(29));
+            assertThat(ask(1, after)).isInstanceOf(Chunk.class);
+        }
+        time.timePasses(Duration.ofSeconds(31));
+        assertThat(ask(1, after)).isInstanceOf(NotNow.class);
         assertThat(ask(2, null)).isInstanceOf(Chunk.class);
     }
 

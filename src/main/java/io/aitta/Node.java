@@ -202,7 +202,7 @@ final class Node implements AutoCloseable {
         var calls = new NodeCalls(self, nodes, system);
         replicas.onLost(calls::lost);
         var scans = LocalScans.create(self, replicas, ScanSettings.read(settings), system);
-        var router = new PartitionRouter(self, replicas, nodes, placements, entities, scans, calls);
+        var router = new PartitionRouter(self, replicas, placements, entities, scans, calls);
         var messages = opened(new TopologyMessages(view, states));
         router.answeredBy(EssentialActors.start(
                 system,
@@ -257,7 +257,7 @@ final class Node implements AutoCloseable {
                 NodeAgent.NAME);
         agents = new ClusterNodeAgents(self, calls);
         Checkpointer.start(system, store, replicas, replicaSettings.checkpointInterval());
-        spawn(ExpirySweeper.create(replicas, router, sweeperSettings, replicas.clock()::millis), "expiry-sweeper");
+        spawn(ExpirySweeper.create(replicas, router, sweeperSettings), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(wiring, entities), "replica-host");
         var changes = spawn(ChangeServer.create(self, replicas, calls, placements), ChangeServer.NAME);
         opened(view.subscribe(topology -> changes.tell(ChangeServer.Review.INSTANCE)));

@@ -11,7 +11,6 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.Set;
-import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
@@ -50,20 +49,17 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private final LocalReplicas replicas;
     private final PartitionAccess partitions;
     private final SweeperSettings settings;
-    private final LongSupplier wallMillis;
     private final TimerScheduler<Command> timers;
     private final byte[] removal;
     /** Replicas with expired keys, the one that has waited longest first. */
     private final Set<LocalReplica> waiting = new LinkedHashSet<>();
 
     private final Set<LocalReplica> underWay = new HashSet<>();
-    private final Set<LocalReplica> pausing = new HashSet<>();
 
-    /** @param wallMillis the clock by which this node stamps batches */
     public static Behavior<Command> create(
-            LocalReplicas replicas, PartitionAccess partitions, SweeperSettings settings, LongSupplier wallMillis) {
-        return Behaviors.setup(context -> Behaviors.withTimers(
-                timers -> new ExpirySweeper(context, timers, replicas, partitions, settings, wallMillis)));
+            LocalReplicas replicas, PartitionAccess partitions, SweeperSettings settings) {
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new ExpirySweeper(context, timers, replicas, partitions, settings)));
     }
 
     private ExpirySweeper(
@@ -71,13 +67,11 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
             TimerScheduler<Command> timers,
             LocalReplicas replicas,
             PartitionAccess partitions,
-            SweeperSettings settings,
-            LongSupplier wallMillis) {
+            SweeperSettings settings) {
         super(context);
         this.replicas = replicas;
         this.partitions = partitions;
         this.settings = settings;
-        this.wallMillis = wallMillis;
         this.timers = timers;
         removal = Operations.removeExpired(settings.keysAtOnce());
         timers.startTimerWithFixedDelay(Look.INSTANCE, settings.interval());
@@ -103,7 +97,8 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private void lookAt(LocalReplica replica) {
         try {
             replica.store().trimChanges(settings.keepChangeBytes());
-            if (isDue(replica) && !underWay.contains(replica) && !pausing.contains(replica)) {
+            boolean isPausing = timers.isTimerActive(replica);
+            if (isDue(replica) && !underWay.contains(replica) && !isPausing) {
                 waiting.add(replica);
             }
         } catch (StoreException failure) {
@@ -122,7 +117,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
             return false;
         }
         var next = replica.store().nextExpiryMillis();
-        return next.isPresent() && next.getAsLong() <= wallMillis.getAsLong();
+        return next.isPresent() && next.getAsLong() <= partitions.nowMillis();
     }
 
     private void beginNext() {
@@ -147,7 +142,6 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         var replica = answered.replica();
         underWay.remove(replica);
         if (mayBeMore(answered)) {
-            pausing.add(replica);
             long pause = Math.max(settings.pause().toNanos(), PAUSE_TIMES * answered.tookNanos());
             timers.startSingleTimer(replica, new PauseOver(replica), Duration.ofNanos(pause));
         }
@@ -156,7 +150,6 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     }
 
     private Behavior<Command> onPauseOver(PauseOver over) {
-        pausing.remove(over.replica());
         lookAt(over.replica());
         beginNext();
         return this;

@@ -162,7 +162,7 @@ class ExpirySweeperTest {
     }
 
     private void sweep() {
-        sweeper = KIT.spawn(ExpirySweeper.create(replicas, partitions, SETTINGS, clock::get));
+        sweeper = KIT.spawn(ExpirySweeper.create(replicas, partitions, SETTINGS));
     }
 
     private LocalReplica replica(int partition, Status.Role role) {
@@ -220,6 +220,11 @@ class ExpirySweeperTest {
         final AtomicInteger mostAtOnce = new AtomicInteger();
         final AtomicInteger refusals = new AtomicInteger();
         private final ConcurrentLinkedQueue<PartitionId> underWay = new ConcurrentLinkedQueue<>();
+
+        @Override
+        public long nowMillis() {
+            return clock.get();
+        }
 
         @Override
         public void writeAll(

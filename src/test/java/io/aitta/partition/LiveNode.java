@@ -87,7 +87,7 @@ public final class LiveNode implements AutoCloseable {
         entities = new ReplicaEntities(kit.system(), directory);
         var calls = new NodeCalls(id, directory, kit.system());
         replicas.onLost(calls::lost);
-        router = new PartitionRouter(id, replicas, directory, placements, entities, null, calls);
+        router = new PartitionRouter(id, replicas, placements, entities, null, calls);
         router.answeredBy(kit.spawn(router.behavior()));
         wiring = new ReplicaWiring(
                 id,

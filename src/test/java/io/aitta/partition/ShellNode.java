@@ -144,7 +144,7 @@ final class ShellNode {
             system = virtual.start(id + "-" + starts, disk.config().withFallback(CONFIG));
             calls = new NodeCalls(id, directory, Adapter.toTyped(system));
             replicas.onLost(calls::lost);
-            router = new PartitionRouter(id, replicas, directory, world.placements, this::refTo, null, calls);
+            router = new PartitionRouter(id, replicas, world.placements, this::refTo, null, calls);
         }
 
         private void begin() {

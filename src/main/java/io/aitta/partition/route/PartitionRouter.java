@@ -10,7 +10,6 @@ import io.aitta.partition.Placements;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaRefs;
 import io.aitta.partition.peer.NodeCalls;
-import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.store.StoreException;
 import java.time.Duration;
@@ -49,7 +48,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     private final NodeId self;
     private final LocalReplicas replicas;
-    private final NodeDirectory directory;
+    private final NodeCalls calls;
     private final Placements placements;
     private final ReplicaRefs refs;
     private final ScanRouter scans;
@@ -61,14 +60,13 @@ public final class PartitionRouter implements PartitionAccess {
     public PartitionRouter(
             NodeId self,
             LocalReplicas replicas,
-            NodeDirectory directory,
             Placements placements,
             ReplicaRefs refs,
             LocalScans localScans,
             NodeCalls calls) {
         this.self = self;
         this.replicas = replicas;
-        this.directory = directory;
+        this.calls = calls;
         this.placements = placements;
         this.refs = refs;
         this.scans = new ScanRouter(self, replicas, localScans, calls, placements, this);
@@ -206,7 +204,7 @@ public final class PartitionRouter implements PartitionAccess {
         waiting.put(correlation, request);
         var local = node.equals(self) ? replicas.get(request.partition) : null;
         sender.send(correlation, local != null ? local.actor()::tell : refs.of(request.partition, node));
-        if (!isReachable(node)) {
+        if (!calls.isReachable(node)) {
             // The node was lost after it was chosen, possibly after its other waiting requests were answered.
             nodeLost(node);
         }
@@ -234,7 +232,7 @@ public final class PartitionRouter implements PartitionAccess {
         var local = replicas.get(partition);
         var known = local == null ? Optional.<NodeId>empty() : local.primary();
         var primary = known.isPresent() ? known : placements.primaryOf(partition);
-        if (primary.isPresent() && isReachable(primary.get())) {
+        if (primary.isPresent() && calls.isReachable(primary.get())) {
             return primary;
         }
         if (local != null) {
@@ -257,16 +255,12 @@ public final class PartitionRouter implements PartitionAccess {
 
     private Optional<NodeId> otherHolder(PartitionId partition) {
         return placements.holdersOf(partition).stream()
-                .filter(node -> !node.equals(self) && isReachable(node))
+                .filter(node -> !node.equals(self) && calls.isReachable(node))
                 .findFirst();
     }
 
     private long nowNanos() {
         return replicas.clock().nanos();
-    }
-
-    private boolean isReachable(NodeId node) {
-        return node.equals(self) || directory.isReachable(node);
     }
 
     // ---- answers ------------------------------------------------------------------------------------------------

@@ -253,15 +253,9 @@ final class ScanRouter {
             if (hint.filter(calls::isReachable).isPresent()) {
                 return hint;
             }
-            var primary = here != null ? here.primary() : placements.primaryOf(partition);
-            if (primary.filter(calls::isReachable).isPresent()) {
-                return primary;
-            }
             return here != null
-                    ? Optional.of(self)
-                    : placements.holdersOf(partition).stream()
-                            .filter(calls::isReachable)
-                            .findFirst();
+                    ? here.primary().filter(calls::isReachable).or(() -> Optional.of(self))
+                    : placements.nodesFor(partition, calls::isReachable).findFirst();
         }
     }
 }

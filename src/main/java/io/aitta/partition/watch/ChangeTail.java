@@ -82,7 +82,6 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     /** The time of the last answer from another node. */
     private long newsNanos = System.nanoTime();
 
-    private boolean ticking;
     private long asked;
 
     static Behavior<Command> create(PartitionId id, ChangeServer.Wiring wiring, ActorRef<ChangeServer.Command> server) {
@@ -113,7 +112,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
                 .onMessageEquals(Signal.MOVED, this::onMoved)
                 .onMessage(Arrived.class, this::onArrived)
                 .onMessageEquals(Signal.REVIEW, this::onReview)
-                .onMessageEquals(Signal.TICK, this::onTick)
+                .onMessageEquals(Signal.TICK, this::onReview)
                 .onMessageEquals(Signal.QUIET, this::onQuiet)
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
@@ -396,15 +395,9 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     /** Starts the timer while a question may be stuck. */
     private void startTimerIfNeeded() {
         boolean sure = source instanceof LocalChanges && laggingSinceNanos == 0;
-        if (!ticking && !sure && isAsked()) {
-            ticking = true;
+        if (!sure && isAsked() && !timers.isTimerActive(Signal.TICK)) {
             timers.startSingleTimer(Signal.TICK, wiring.timeouts().tick());
         }
-    }
-
-    private Behavior<Command> onTick() {
-        ticking = false;
-        return onReview();
     }
 
     private Behavior<Command> onReview() {

@@ -5,13 +5,12 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.store.ReplicaStore.Changed;
 import io.aitta.store.ReplicaStore.Changes;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * The questions that wait for new changes of one partition, and the newest changes. Each new change is matched once for all
@@ -99,8 +98,7 @@ final class ChangeWaiters {
 
     /** Removes and returns all waiting questions. */
     List<ChangeQuestion> removeAll() {
-        var all = new ArrayList<ChangeQuestion>(size);
-        forEach(all::add);
+        var all = all().toList();
         keys.clear();
         ranges.clear();
         size = 0;
@@ -109,14 +107,11 @@ final class ChangeWaiters {
 
     /** The highest index from which a question asks. */
     long furthest() {
-        var most = new long[1];
-        forEach(question -> most[0] = Math.max(most[0], question.after));
-        return most[0];
+        return all().mapToLong(question -> question.after).max().orElse(0);
     }
 
-    private void forEach(Consumer<ChangeQuestion> what) {
-        keys.values().forEach(group -> group.forEach(what));
-        ranges.values().forEach(group -> group.forEach(what));
+    private Stream<ChangeQuestion> all() {
+        return Stream.concat(keys.values().stream(), ranges.values().stream()).flatMap(Set::stream);
     }
 
     private Map<KeySpan, Set<ChangeQuestion>> groups(ChangeQuestion question) {
@@ -199,13 +194,7 @@ final class ChangeWaiters {
     private void tellProgress() {
         progressAt = tail;
         bytesSinceProgress = 0;
-        var behind = new ArrayList<ChangeQuestion>();
-        forEach(question -> {
-            if (question.after < tail) {
-                behind.add(question);
-            }
-        });
-        for (var question : behind) {
+        for (var question : all().filter(waiting -> waiting.after < tail).toList()) {
             remove(question);
             question.answer(new ChangeAccess.Answer.Changed(new Changes(List.of(), tail)));
         }

@@ -64,7 +64,6 @@ class PartitionRouterTest {
     private final PartitionRouter router = new PartitionRouter(
             N1,
             replicas,
-            directory,
             placements,
             (partition, node) -> remote.get(node).getRef()::tell,
             null,

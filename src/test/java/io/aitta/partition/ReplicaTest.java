@@ -554,6 +554,7 @@ class ReplicaTest {
 
         becomes(lapsed());
         read(ReadLevel.STRONG);
+        log.expectMessage(new ReplicaLog.Decide(new Input.ConfirmLease()));
         becomes(Statuses.primary(N1, 9));
         expectUnreadable();
 

@@ -236,7 +236,7 @@ final class Node implements AutoCloseable {
                 healthSettings.leastSpaceBytes(),
                 healthSettings.reserveBytes(),
                 room -> {
-                    wiring.mail().reportDisks(room);
+                    wiring.mail().report(room);
                     recovery.onRoomChecked(room);
                 }));
         spawn(SnapshotServer.create(replicas, copies), SnapshotServer.NAME);

@@ -102,15 +102,9 @@ public final class PeerMail {
         });
     }
 
-    /**
-     * Records the free space on this node's disks. Call this once a second: if there is little space, the other nodes are told,
-     * even if no replica has a message for them.
-     */
-    public synchronized void reportDisks(DiskRoom room) {
-        boolean isOrWasLittle = room != DiskRoom.ENOUGH || replicas.disks().of(self) != DiskRoom.ENOUGH;
+    /** Tells all nodes the free space on this node's disks, and its time. Call this at least once a second. */
+    public synchronized void report(DiskRoom room) {
         replicas.disks().heard(self, room);
-        if (isOrWasLittle) {
-            directory.nodes().stream().filter(node -> !node.equals(self)).forEach(node -> sendBundle(node, List.of()));
-        }
+        directory.nodes().stream().filter(node -> !node.equals(self)).forEach(node -> sendBundle(node, List.of()));
     }
 }

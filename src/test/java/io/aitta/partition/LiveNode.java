@@ -21,6 +21,7 @@ import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.peer.NodeCalls;
+import io.aitta.partition.peer.NodeClock;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.partition.peer.PeerConnections;
 import io.aitta.partition.route.PartitionRouter;
@@ -50,7 +51,11 @@ public final class LiveNode implements AutoCloseable {
     private static final long MILLI = 1_000_000;
 
     final NodeId id;
-    public final LocalReplicas replicas = new LocalReplicas();
+    /** The error of this node's wall clock. */
+    volatile long clockErrorMillis;
+
+    public final LocalReplicas replicas =
+            new LocalReplicas(new NodeClock(() -> System.currentTimeMillis() + clockErrorMillis, System::nanoTime));
     public final NodeDirectory directory = new NodeDirectory();
     private final PeerConnections peers;
     final ActorTestKit kit;

@@ -4,8 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.LiveFiles;
-import io.aitta.core.NodeId;
-import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
 import io.aitta.core.replication.LogIndex;
@@ -16,59 +14,14 @@ import io.aitta.partition.PartitionAccess.Acknowledgement;
 import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Real replicas at the limits of sizes and queues, and while their disks fail: a partition survives all of it. */
-class ReplicaLimitsTest {
-    private static final PartitionId P = new PartitionId("p", 3, 0);
-
-    @TempDir
-    Path dir;
-
-    private final Assignments assignments = new Assignments();
-    private final List<LiveNode> nodes = new ArrayList<>();
-
-    private LiveNode node(String name, Path data) {
-        var node = new LiveNode(name, data, assignments, nodes.isEmpty() ? null : nodes.get(0));
-        nodes.add(node);
-        return node;
-    }
-
-    /** Starts nodes that know each other, each with a replica of {@link #P}. */
-    private void start(NodeId... ids) {
-        assignments.found(P, ids);
-        for (var id : ids) {
-            node(id.value(), dir.resolve(id.value()));
-        }
-        for (var one : nodes) {
-            for (var other : nodes) {
-                one.await("it knows " + other.id, () -> one == other || one.directory.isReachable(other.id));
-            }
-        }
-        for (var one : nodes) {
-            one.review();
-            one.await("it has a replica", () -> one.replicas.get(P) != null);
-        }
-        nodes.get(0).await("there is a primary", () -> primary().isPresent());
-    }
-
-    private Optional<LiveNode> primary() {
-        return nodes.stream().filter(node -> node.isPrimary(P)).findFirst();
-    }
-
-    @AfterEach
-    void stop() {
-        nodes.forEach(LiveNode::close);
-    }
-
+class ReplicaLimitsTest extends LiveGroup {
     @Test
     void aReplicaThatMissedMoreThanOneMessageHoldsCatchesUp() {
         start(Statuses.N1);
@@ -101,7 +54,7 @@ class ReplicaLimitsTest {
     void manyLongKeysAreReadFromAnotherNode() {
         start(Statuses.N1, Statuses.N2);
         var primary = primary().orElseThrow();
-        var other = nodes.stream().filter(node -> node != primary).findFirst().orElseThrow();
+        var other = otherThan(primary);
         primary.write(P, "k", new byte[3]);
         var keys = IntStream.range(0, 3_000)
                 .mapToObj(i -> ("k".repeat(1_000) + i).getBytes(StandardCharsets.UTF_8))
@@ -149,7 +102,7 @@ class ReplicaLimitsTest {
     void whenTheBinlogOfANewPrimaryFailsAnotherTakesOver() {
         start(Statuses.N1, Statuses.N2, Statuses.N3);
         var old = primary().orElseThrow();
-        var target = nodes.stream().filter(node -> node != old).findFirst().orElseThrow();
+        var target = otherThan(old);
         old.write(P, "k", new byte[3]);
         target.await("it follows", () -> reached(target) == reached(old));
         old.replicas.get(P).log.tell(new ReplicaLog.Decide(new Input.TransferPrimary(Optional.of(target.id))));

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  * <p>If a node has little space, partitions with a replica on it do not grow, so that the node can still process deletes. A
  * node whose disk is full counts as lost: the other replicas continue without it if they are a majority.
  *
- * <p>A node with little space reports this once a second. A report expires after 5 s.
+ * <p>Each node reports its space once a second. A report expires after 5 s.
  */
 public final class DiskRooms {
     private static final long MEMORY_NANOS = TimeUnit.SECONDS.toNanos(5);

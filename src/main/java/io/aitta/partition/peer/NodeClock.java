@@ -2,7 +2,8 @@ package io.aitta.partition.peer;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.kv.Applier;
-import java.util.Arrays;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -17,7 +18,8 @@ import java.util.function.LongSupplier;
  * its own.
  *
  * <p>If the wall clock jumps ahead of the monotonic clock, either it was set, or the machine was suspended and the monotonic
- * clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again.
+ * clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until two of them are known,
+ * the time from before the jump counts as one more clock. So the jump is only believed when another node confirms it.
  */
 public final class NodeClock {
     /**
@@ -29,8 +31,8 @@ public final class NodeClock {
     /** A pause that is shorter than this is harmless: a voter's promise outlasts the lease by more. */
     private static final long JUMP_MILLIS = 50;
 
-    /** The maximum time to wait for the other nodes' clocks after a jump. */
-    private static final long PATIENCE_MILLIS = 1_000;
+    /** The maximum time to wait for the other nodes' clocks after a jump. Each node sends its time once a second. */
+    static final long PATIENCE_MILLIS = 2_000;
 
     private final LongSupplier wallMillis;
     private final LongSupplier nanos;
@@ -42,6 +44,8 @@ public final class NodeClock {
     private volatile long unsureUntilMillis = Long.MIN_VALUE;
     /** The difference between each other node's wall clock and this node's monotonic clock. */
     private final Map<NodeId, Long> others = new ConcurrentHashMap<>();
+    /** The same difference for the time from before the last jump; null if there was none, or if this node is alone. */
+    private Long beforeJump;
     /** The limits that the other nodes' clocks set for this node's offset. */
     private volatile long least = Long.MIN_VALUE;
 
@@ -93,7 +97,7 @@ public final class NodeClock {
         return jumpedAtNanos >= nanosThen;
     }
 
-    /** Whether {@link #millis()} is reliable. If not, requests should go to another node. */
+    /** Whether {@link #millis()} is reliable. If not, it may be too early, and no batch should get a timestamp. */
     public boolean isSure() {
         look();
         return unsureUntilMillis <= monotonicMillis();
@@ -106,7 +110,7 @@ public final class NodeClock {
             now = Math.min(now, measure());
         }
         if (now - offsetMillis > JUMP_MILLIS) {
-            jump();
+            jump(now);
         }
         if (now != offsetMillis) {
             offsetMillis = now;
@@ -115,24 +119,34 @@ public final class NodeClock {
     }
 
     /** Records a jump before the new offset, so that readers of the offset see the jump too. */
-    private synchronized void jump() {
+    private synchronized void jump(long offset) {
+        if (offset - offsetMillis <= JUMP_MILLIS) {
+            // Another thread has recorded it.
+            return;
+        }
         jumpedAtNanos = nanos.getAsLong();
-        if (others.size() > 1) {
+        if (!others.isEmpty()) {
+            beforeJump = Math.max(least + MAX_ERROR_MILLIS, Math.min(most - MAX_ERROR_MILLIS, offsetMillis));
             unsureUntilMillis = monotonicMillis() + PATIENCE_MILLIS;
         }
         others.clear();
         allow();
+        offsetMillis = offset;
     }
 
     /** Stores another node's time. */
     public synchronized void heard(NodeId node, long itsMillis) {
+        look();
         others.put(node, itsMillis - monotonicMillis());
+        unsureUntilMillis = Long.MIN_VALUE;
         allow();
     }
 
     /** Ignores the time of a node that has left the cluster. */
     public synchronized void forget(NodeId node) {
-        others.remove(node);
+        if (others.remove(node) != null && others.isEmpty()) {
+            beforeJump = null;
+        }
         allow();
     }
 
@@ -141,14 +155,14 @@ public final class NodeClock {
      * counts.
      */
     private void allow() {
-        Long[] sorted = others.values().toArray(new Long[0]);
-        Arrays.sort(sorted);
-        int upper = (sorted.length + 1) / 2;
-        boolean areEnough = sorted.length > 1;
-        least = areEnough ? sorted[sorted.length - 1 - upper] - MAX_ERROR_MILLIS : Long.MIN_VALUE;
-        most = areEnough ? sorted[upper] + MAX_ERROR_MILLIS : Long.MAX_VALUE;
-        if (areEnough) {
-            unsureUntilMillis = Long.MIN_VALUE;
+        var clocks = new ArrayList<>(others.values());
+        if (beforeJump != null && clocks.size() < 2) {
+            clocks.add(beforeJump);
         }
+        Collections.sort(clocks);
+        int upper = Math.min(clocks.size() - 1, (clocks.size() + 1) / 2);
+        boolean areEnough = clocks.size() > 1 || beforeJump != null;
+        least = areEnough ? clocks.get(clocks.size() - 1 - upper) - MAX_ERROR_MILLIS : Long.MIN_VALUE;
+        most = areEnough ? clocks.get(upper) + MAX_ERROR_MILLIS : Long.MAX_VALUE;
     }
 }

@@ -85,7 +85,41 @@ class NodeClockTest {
         hearOthers();
         wrongBy = DAY;
         assertThat(clock.isSure()).isFalse();
-        now += 1_000;
+        now += NodeClock.PATIENCE_MILLIS;
         assertThat(clock.isSure()).isTrue();
+        assertThat(clock.millis()).isEqualTo(now + ERROR);
+    }
+
+    @Test
+    void afterAJumpOneOtherNodeDecidesBetweenTheOldTimeAndTheNew() {
+        hearOthers();
+        wrongBy = DAY;
+        clock.heard(N2, now);
+        assertThat(clock.isSure()).isTrue();
+        assertThat(clock.millis()).isEqualTo(now + ERROR);
+
+        wrongBy = 0;
+        hearOthers();
+        now += DAY;
+        stoodStill = DAY;
+        clock.heard(N2, now);
+        assertThat(clock.millis()).isEqualTo(now);
+    }
+
+    @Test
+    void jumpsOfAWrongClockDoNotAddUp() {
+        hearOthers();
+        for (int i = 0; i < 3; i++) {
+            wrongBy += DAY;
+            assertThat(clock.millis()).isEqualTo(now + ERROR);
+            clock.heard(N2, now);
+        }
+    }
+
+    @Test
+    void aSingleNodeGoesByItsOwnClock() {
+        wrongBy = DAY;
+        assertThat(clock.isSure()).isTrue();
+        assertThat(clock.millis()).isEqualTo(now + DAY);
     }
 }

@@ -1,0 +1,79 @@
+package io.aitta.partition;
+
+import static io.aitta.partition.Statuses.N1;
+import static io.aitta.partition.Statuses.N2;
+import static io.aitta.partition.Statuses.N3;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.core.kv.Operations;
+import io.aitta.partition.PartitionAccess.Acknowledgement;
+import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The clock of a primary is wrong by a year for a moment. Keys expire as they should, within the allowed error. */
+@Timeout(120)
+class WrongClockTest extends LiveGroup {
+    private static final long HOUR = TimeUnit.HOURS.toMillis(1);
+    private static final long ALLOWED_ERROR = TimeUnit.SECONDS.toMillis(5);
+
+    @ParameterizedTest(name = "wrong by {0} days; one node is down: {1}")
+    @CsvSource({"365, false", "365, true", "-365, true"})
+    void noKeyExpiresEarlyOrLate(int days, boolean isOneDown) {
+        start(N1, N2, N3);
+        var primary = primary().orElseThrow();
+        long begin = System.currentTimeMillis();
+        write(primary, setForAnHour("before"));
+        nodes.forEach(node -> node.await("it has the key", () -> node.read(P, "before", ReadLevel.EVENTUAL) != null));
+        if (isOneDown) {
+            var down = otherThan(primary);
+            nodes.remove(down);
+            down.close();
+            primary.await("it misses " + down.id, () -> !primary.directory.isReachable(down.id));
+        }
+
+        primary.clockErrorMillis = TimeUnit.DAYS.toMillis(days);
+        assertThat(primary.read(P, "before", ReadLevel.EVENTUAL)).isNotNull();
+        assertThat(primary.read(P, "before", ReadLevel.STRONG)).isNotNull();
+        write(primary, setForAnHour("during"));
+        write(primary, Operations.removeExpired(100));
+        primary.clockErrorMillis = 0;
+        write(primary, setForAnHour("after"));
+
+        long end = System.currentTimeMillis();
+        for (var key : List.of("before", "during", "after")) {
+            assertThat(expiryOf(key, primary))
+                    .as(key)
+                    .isBetween(begin + HOUR - ALLOWED_ERROR, end + HOUR + ALLOWED_ERROR);
+        }
+    }
+
+    private static byte[] setForAnHour(String key) {
+        return Operations.set(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8("value"), HOUR, null);
+    }
+
+    private static void write(LiveNode node, byte[] operation) {
+        var answer = node.router.write(P, operation, Acknowledgement.QUORUM, deadline());
+        assertThat(answer.toCompletableFuture().join()).isInstanceOf(WriteAnswer.Done.class);
+    }
+
+    private static long expiryOf(String key, LiveNode node) {
+        var answer = node.router.read(P, List.of(key.getBytes(StandardCharsets.UTF_8)), ReadLevel.STRONG, deadline());
+        var value = ((ReadAnswer.Values) answer.toCompletableFuture().join())
+                .values()
+                .get(0);
+        assertThat(value).as(key).isPresent();
+        return value.get().expiresAtMillis();
+    }
+
+    private static long deadline() {
+        return System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
+    }
+}

@@ -8,6 +8,7 @@ import io.aitta.journal.BinlogCodec;
 import io.aitta.partition.peer.NodeCalls;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
@@ -45,7 +46,9 @@ final class StoreCopy {
         }
         if (limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
-            fetch = context.spawnAnonymous(SnapshotFetch.create(from, local, calls, limits, context.getSelf()));
+            fetch = context.spawnAnonymous(
+                    SnapshotFetch.create(from, local, calls, limits, context.getSelf()),
+                    DispatcherSelector.fromConfig(ReplicaWiring.BULK_DISPATCHER));
             // The core is told when the fetch ends, even if it fails.
             context.watchWith(fetch, new ReplicaLog.Fetched(fetch, Optional.empty()));
         }

@@ -207,7 +207,11 @@ public interface ReplicaStore {
 
     /** Copied rows that are not live yet. Readers do not see them before they are installed. */
     interface Staging {
-        /** @throws IllegalArgumentException if the chunk does not decode or its checksum is wrong; nothing was written then */
+        /**
+         * Writes rows. With the last chunk, it forces them all to disk, which may take seconds.
+         *
+         * @throws IllegalArgumentException if the chunk does not decode or its checksum is wrong; nothing was written then
+         */
         void write(Chunk chunk);
 
         /**

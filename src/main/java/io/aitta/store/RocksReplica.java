@@ -419,7 +419,14 @@ final class RocksReplica implements ReplicaStore {
                 }
                 return null;
             });
-            isComplete |= chunk.isLast();
+            if (chunk.isLast()) {
+                // Now little is left for the flush in install, for which the replica's thread must wait.
+                engine.gate().inside("force a snapshot to disk", () -> {
+                    engine.flush();
+                    return null;
+                });
+                isComplete = true;
+            }
         }
 
         @Override
@@ -430,7 +437,6 @@ final class RocksReplica implements ReplicaStore {
             engine.gate().inside("install a snapshot", () -> {
                 requireThere();
                 requireCurrent();
-                engine.flush();
                 int old = mark.getGeneration();
                 var oldStart = RowKeys.generationStart(slot, old);
                 var oldEnd = RowKeys.generationEnd(slot, old);

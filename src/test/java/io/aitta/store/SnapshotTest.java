@@ -89,6 +89,16 @@ class SnapshotTest {
         assertThat(rows(to)).isEqualTo(before);
     }
 
+    /** A replica's thread installs the copy, and other replicas wait meanwhile. */
+    @Test
+    void aCompleteCopyIsOnDiskBeforeItIsInstalled() {
+        apply(from, set("large", new byte[500_000]));
+        try (var snapshot = from.view()) {
+            chunks(snapshot, 1 << 20).forEach(to.stage()::write);
+        }
+        assertThat(store.figures().memoryBytes()).isLessThan(100_000);
+    }
+
     @Test
     void theSameArgumentGivesTheSameChunkAgain() {
         try (var snapshot = from.view()) {

@@ -19,6 +19,8 @@ final class PrimaryRole {
     private static final long NEVER = ReplicaCore.NEVER;
     /** The maximum number of entries that are kept for a peer. Each takes about 36 bytes of memory. */
     private static final long MAX_HELD_ENTRIES = 5_000_000;
+    /** No entries are kept for a peer that has not answered this number of messages in a row. */
+    private static final int MAX_UNANSWERED = 20;
     /** A peer that lacks at most this number of full messages will have them soon. */
     private static final long NEAR_MESSAGES = 4;
 
@@ -263,6 +265,7 @@ final class PrimaryRole {
     Optional<LogIndex> heldFrom() {
         return peers.values().stream()
                 .filter(peer -> peer.holdFrom != null && !core.unreachable.contains(peer.node))
+                .filter(peer -> peer.retries <= MAX_UNANSWERED)
                 .filter(this::isWithinHeldLimits)
                 .map(this::firstHeld)
                 .min(LogIndex::compareTo);

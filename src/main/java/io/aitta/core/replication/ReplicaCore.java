@@ -74,6 +74,8 @@ public final class ReplicaCore {
      * another number may be older than the request.
      */
     private long copyRequest;
+    /** Whether the last checkpoint may have kept entries for a peer that got a copy. After a restart, this is not known. */
+    private boolean mayHoldEntries = true;
 
     public ReplicaCore(ReplicationConfig config, NodeId self, Durable durable, Jitter jitter, Rules rules) {
         this.config = config;
@@ -871,20 +873,22 @@ public final class ReplicaCore {
         step.events().add(new BinlogEvent.SnapshotInstalled(index, term, membership));
     }
 
+    /** Takes a checkpoint if the store has more on disk than at the last one, or if fewer entries must be kept. */
     private void storeFlushed(Input.StoreFlushed flushed, Step step) {
+        var log = durable.log();
         var index = flushed.index();
-        if (index.isAfter(durable.checkpoint())
-                && !index.isAfter(commit)
-                && durable.log().covers(index)
-                && durable.log().termAt(index).equals(flushed.term())) {
-            var log = durable.log();
-            var keepFrom = log.keepFrom(index, config.keepBytes());
-            var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom();
-            step.events()
-                    .add(new BinlogEvent.CheckpointTaken(
-                            index,
-                            log.termAt(index),
-                            held.map(from -> LogIndex.min(from, keepFrom)).orElse(keepFrom)));
+        boolean isNew = index.isAfter(durable.checkpoint());
+        boolean isApplied =
+                !index.isAfter(commit) && log.covers(index) && log.termAt(index).equals(flushed.term());
+        if (!isApplied || !isNew && !mayHoldEntries) {
+            return;
+        }
+        var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom();
+        mayHoldEntries = held.isPresent();
+        var usual = log.keepFrom(index, config.keepBytes());
+        var keepFrom = LogIndex.min(held.orElse(usual), usual);
+        if (isNew || keepFrom.isAfter(log.base().next())) {
+            step.events().add(new BinlogEvent.CheckpointTaken(index, flushed.term(), keepFrom));
         }
     }
 }

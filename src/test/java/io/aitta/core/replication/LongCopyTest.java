@@ -50,9 +50,32 @@ class LongCopyTest {
             write(GIB / 2);
             offerAgain();
             primary.acknowledge(C, 0);
-            var log = primary.durable.log();
-            assertThat(log.bytesAfter(log.base())).isLessThanOrEqualTo(GIB);
+            assertThat(keptBytes()).isLessThanOrEqualTo(GIB);
         }
+    }
+
+    /** The node of such a replica can be reached, but its binlog has failed. */
+    @Test
+    void nothingIsKeptForAReplicaThatDoesNotAnswer() {
+        for (int i = 0; i < 60; i++) {
+            offerAgain();
+        }
+        write(GIB / 2);
+        assertThat(keptBytes()).isLessThanOrEqualTo(primary.core.config.keepBytes());
+    }
+
+    /** Writes may be refused because these entries have filled the disk. */
+    @Test
+    void whatWasKeptIsRemovedWithoutFurtherWrites() {
+        assertThat(catchesUpAfterACopyDuring(GIB / 2)).isTrue();
+        primary.acknowledge(C, primary.status().lastIndex().value());
+        write(0);
+        assertThat(keptBytes()).isLessThanOrEqualTo(primary.core.config.keepBytes());
+    }
+
+    private long keptBytes() {
+        var log = primary.durable.log();
+        return log.bytesAfter(log.base());
     }
 
     /** Whether the primary reads from its binlog for C, after C has installed a copy from before the writes. */

@@ -53,6 +53,7 @@ import io.aitta.partition.ReplicaHost;
 import io.aitta.partition.ReplicaSettings;
 import io.aitta.partition.ReplicaWiring;
 import io.aitta.partition.SnapshotServer;
+import io.aitta.partition.StallDetector;
 import io.aitta.partition.SweeperSettings;
 import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
@@ -256,7 +257,9 @@ final class Node implements AutoCloseable {
                         holdings)),
                 NodeAgent.NAME);
         agents = new ClusterNodeAgents(self, calls);
-        Checkpointer.start(system, store, replicas, replicaSettings.checkpointInterval());
+        replicas.stalls().start(self, system, journal::unansweredNanos, StallDetector.LIMIT);
+        Checkpointer.start(
+                system, store, replicas, replicaSettings.checkpointInterval(), Checkpointer.MAX_REPLAY_BYTES);
         spawn(ExpirySweeper.create(replicas, router, sweeperSettings), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(wiring, entities), "replica-host");
         var changes = spawn(ChangeServer.create(self, replicas, calls, placements), ChangeServer.NAME);
@@ -426,7 +429,8 @@ final class Node implements AutoCloseable {
                     node.replicationPort(),
                     remoting.getString("advanced.tcp.outbound-client-hostname"),
                     security.nodeTls(),
-                    nodes));
+                    nodes,
+                    () -> replicas.stalls().stall().isPresent()));
         } catch (IOException failure) {
             throw BindFailures.explained(node.host(), node.replicationPort(), "--replication-port", failure);
         }

@@ -126,7 +126,10 @@ public final class Journal implements AutoCloseable {
         return engines().mapToInt(engine -> engine.writer().queueDepth()).sum();
     }
 
-    /** The age of the oldest unanswered write in nanoseconds; 0 if there is none. Never blocks. */
+    /**
+     * For how long the journal has had work and finished none of it, in nanoseconds; 0 if it is idle. The time that a write
+     * waits behind others does not count. Never blocks.
+     */
     public long unansweredNanos() {
         return engines()
                 .mapToLong(engine -> engine.writer().unansweredNanos())

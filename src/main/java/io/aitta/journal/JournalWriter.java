@@ -42,7 +42,7 @@ final class JournalWriter implements AutoCloseable {
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
     private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
-    /** The time when the oldest work in progress arrived; null if the writer is idle. */
+    /** The time when the work in progress began; null if the writer is idle. */
     private volatile Long busySinceNanos;
     /** The reason why the journal is closed; null while it is open. */
     private volatile String closedBecause;
@@ -131,7 +131,7 @@ final class JournalWriter implements AutoCloseable {
         return queue.size();
     }
 
-    /** The age of the oldest unanswered work; 0 if there is none. Never waits for the writer. */
+    /** See {@link Journal#unansweredNanos}. */
     long unansweredNanos() {
         Long busySince = busySinceNanos;
         if (busySince == null) {
@@ -151,7 +151,7 @@ final class JournalWriter implements AutoCloseable {
         while (!closing || !queue.isEmpty()) {
             try {
                 Task<?> first = next();
-                busySinceNanos = first == null ? System.nanoTime() : first.askedNanos;
+                busySinceNanos = System.nanoTime();
                 if (first != null) {
                     gather(first, group);
                     writeGroup(group);

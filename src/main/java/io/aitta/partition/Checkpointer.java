@@ -13,57 +13,82 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Periodically forces the store to disk, so that the replicas can shorten their binlogs. One flush serves all replicas of the
- * node. Replicas that have applied nothing since the last flush are skipped.
+ * Forces the store to disk, so that the replicas can shorten their binlogs. One flush serves all replicas of the node. It happens
+ * periodically, and earlier if much was written.
  */
 public final class Checkpointer {
+    /** After a restart, all entries since the last checkpoint are in memory together, so they must fit into the heap. */
+    public static final long MAX_REPLAY_BYTES = Runtime.getRuntime().maxMemory() / 8;
+
     private static final Logger LOG = LoggerFactory.getLogger(Checkpointer.class);
-    private static final Input.StoreFlushed NOTHING = new Input.StoreFlushed(LogIndex.ZERO, Term.ZERO);
+    private static final Duration TICK = Duration.ofMillis(200);
 
     private final Store store;
     private final LocalReplicas replicas;
-    private final Map<LocalReplica, Input.StoreFlushed> flushed = new HashMap<>();
+    private final Duration interval;
+    private final long maxBytes;
+    /** What the replicas had applied at the last flush. */
+    private Map<LocalReplica, Input.StoreFlushed> flushed = Map.of();
 
-    private Checkpointer(Store store, LocalReplicas replicas) {
+    private long dueAtNanos;
+    private long dueAtBytes;
+
+    private Checkpointer(Store store, LocalReplicas replicas, Duration interval, long maxBytes) {
         this.store = store;
         this.replicas = replicas;
+        this.interval = interval;
+        this.maxBytes = maxBytes;
+        this.dueAtNanos = replicas.clock().nanos() + interval.toNanos();
+        this.dueAtBytes = maxBytes;
     }
 
     /**
      * Begins to force the store to disk, until the actor system ends.
      *
      * @param interval from the end of one flush to the beginning of the next
+     * @param maxBytes the next flush begins earlier if entries of this size were applied since the last one began
      */
-    public static void start(ActorSystem<?> system, Store store, LocalReplicas replicas, Duration interval) {
+    public static void start(
+            ActorSystem<?> system, Store store, LocalReplicas replicas, Duration interval, long maxBytes) {
         system.scheduler()
                 .scheduleWithFixedDelay(
-                        interval,
-                        interval,
-                        new Checkpointer(store, replicas)::flush,
+                        TICK,
+                        TICK,
+                        new Checkpointer(store, replicas, interval, maxBytes)::flushIfDue,
                         system.dispatchers().lookup(DispatcherSelector.blocking()));
     }
 
-    private void flush() {
+    private void flushIfDue() {
+        long bytes = replicas.bytesApplied.sum();
+        if (bytes < dueAtBytes && replicas.clock().nanos() - dueAtNanos < 0) {
+            return;
+        }
         try {
-            flushed.keySet().removeIf(replica -> replicas.get(replica.id()) != replica);
-            var applied = new HashMap<LocalReplica, Input.StoreFlushed>();
-            for (var replica : replicas.all()) {
-                // This was applied before the flush begins, so it is on disk when the flush ends.
-                var mark = replica.store().mark();
-                var reached =
-                        new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm()));
-                if (replica.status().isPresent() && !reached.equals(flushed.getOrDefault(replica, NOTHING))) {
-                    applied.put(replica, reached);
-                }
-            }
-            if (!applied.isEmpty()) {
-                store.flush();
-                flushed.putAll(applied);
-                applied.forEach(LocalReplica::decide);
-            }
+            flush();
         } catch (RuntimeException | Error failure) {
             // The scheduler does not repeat a task that has thrown something.
             LOG.error("Forcing the store to disk failed; binlogs are kept until it succeeds", failure);
         }
+        dueAtBytes = bytes + maxBytes;
+        dueAtNanos = replicas.clock().nanos() + interval.toNanos();
+    }
+
+    private void flush() {
+        var applied = new HashMap<LocalReplica, Input.StoreFlushed>();
+        for (var replica : replicas.all()) {
+            // This was applied before the flush begins, so it is on disk when the flush ends.
+            var mark = replica.store().mark();
+            if (replica.status().isPresent()) {
+                applied.put(
+                        replica,
+                        new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
+            }
+        }
+        if (!applied.equals(flushed)) {
+            store.flush();
+            flushed = applied;
+        }
+        // Idle replicas are told again, because they may still have entries that they kept for a peer.
+        applied.forEach(LocalReplica::decide);
     }
 }

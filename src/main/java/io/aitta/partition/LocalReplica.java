@@ -50,6 +50,7 @@ public final class LocalReplica {
     private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
     private final NodeClock clock;
+    final StallDetector stalls;
     volatile ActorRef<ReplicaLog.Command> log;
     /** Null while the binlog is being replayed, or after it failed. */
     private volatile Status status;
@@ -88,6 +89,7 @@ public final class LocalReplica {
         this.actor = actor;
         this.store = store;
         this.clock = node.clock();
+        this.stalls = node.stalls();
         this.readsServed = node.readsServed;
     }
 

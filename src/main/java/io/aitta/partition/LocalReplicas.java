@@ -21,6 +21,7 @@ public final class LocalReplicas {
 
     private final NodeClock clock;
     private final DiskRooms disks;
+    private final StallDetector stalls;
     private final Map<PartitionId, LocalReplica> replicas = new ConcurrentHashMap<>();
     private final CopyOnWriteArrayList<Consumer<NodeId>> lostListeners = new CopyOnWriteArrayList<>();
     private final CopyOnWriteArrayList<Consumer<PartitionId>> removedListeners = new CopyOnWriteArrayList<>();
@@ -32,6 +33,8 @@ public final class LocalReplicas {
     final LongAdder readsServed = new LongAdder();
     /** Operations that primaries of this node put in order since it was started. */
     final LongAdder writesOrdered = new LongAdder();
+    /** The bytes of the batches that replicas of this node have applied since it was started. */
+    final LongAdder bytesApplied = new LongAdder();
 
     public LocalReplicas() {
         this(new NodeClock());
@@ -40,6 +43,7 @@ public final class LocalReplicas {
     LocalReplicas(NodeClock clock) {
         this.clock = clock;
         this.disks = new DiskRooms(clock::nanos);
+        this.stalls = new StallDetector(clock::nanos);
     }
 
     /** The clock of this node. Keys expire by it. */
@@ -50,6 +54,11 @@ public final class LocalReplicas {
     /** The free disk space of this node and of the others. */
     DiskRooms disks() {
         return disks;
+    }
+
+    /** Tells whether a disk of this node hangs. */
+    public StallDetector stalls() {
+        return stalls;
     }
 
     /**

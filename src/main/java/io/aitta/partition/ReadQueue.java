@@ -154,7 +154,7 @@ final class ReadQueue {
      */
     private boolean answer(Replica.Read read, Supplier<Optional<LocalReplica.Reading>> reading) {
         try {
-            var found = reading.get();
+            var found = local.stalls.watch(reading);
             found.ifPresent(values -> send(read, values));
             return found.isPresent();
         } catch (StoreException failure) {

@@ -443,7 +443,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
         reads.serveSessions();
         var status = local.status().orElse(null);
-        if (status != null && !(writes.isEmpty() && reads.isEmpty())) {
+        var stall = local.stalls.stall();
+        if (stall.isPresent()) {
+            refuseAll(Reason.NO_PRIMARY, stall.get().reason());
+        } else if (status != null && !(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
         }
         local.queuedWrites = writes.count();
@@ -456,7 +459,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void handleWaiting(Status status, boolean ticked) {
         boolean isPrimary = status.role() == Status.Role.PRIMARY;
         if (!status.quorumReachable() && !status.membership().voters().isEmpty()) {
-            refuseAll(noMajorityMessage(status));
+            refuseAll(Reason.NO_QUORUM, noMajorityMessage(status));
         } else if (isPrimary && !status.transferring()) {
             if (!reads.serveAll()) {
                 renewLease();
@@ -597,9 +600,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         write.refuse(Reason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
     }
 
-    private void refuseAll(String message) {
-        writes.drain(write -> write.refuse(Reason.NO_QUORUM, message));
-        reads.refuseAll(Reason.NO_QUORUM, message);
+    private void refuseAll(Reason reason, String message) {
+        writes.drain(write -> write.refuse(reason, message));
+        reads.refuseAll(reason, message);
     }
 
     // ---- start and end of the log -------------------------------------------------------------------------------
@@ -747,8 +750,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var message = retiring
                 ? "the replica of " + id + " on " + wiring.self() + " was removed"
                 : "node " + wiring.self() + " is stopping";
-        writes.drain(write -> write.refuse(Reason.STOPPING, message));
-        reads.refuseAll(Reason.STOPPING, message);
+        refuseAll(Reason.STOPPING, message);
         return this;
     }
 }

@@ -338,7 +338,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
             copy.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {
-            var index = copy.install();
+            var index = local.stalls.watch(copy::install);
             inFlight.skippedTo(index);
             local.notifyProgress();
             wiring.metrics().copied();
@@ -372,8 +372,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             var entry = state.durable().log().entry(index);
             local.applying = index.value();
             inFlight.applying(index);
-            inFlight.applied(index, entry.term(), applyToStore(entry, state));
-            local.applied(entry);
+            inFlight.applied(index, entry.term(), local.stalls.watch(() -> applyToStore(entry, state)));
         }
         local.notifyProgress();
     }
@@ -382,11 +381,15 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private List<byte[]> applyToStore(Entry entry, BinlogState state) {
         long index = entry.index().value();
         long term = entry.term().value();
+        List<byte[]> outcomes = List.of();
         if (entry.command() instanceof io.aitta.core.replication.Command.Data data) {
-            return local.store().apply(index, term, data.batch());
+            outcomes = local.store().apply(index, term, data.batch());
+            wiring.replicas().bytesApplied.add(data.batch().length);
+        } else {
+            local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
         }
-        local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
-        return List.of();
+        local.applied(entry);
+        return outcomes;
     }
 
     /** Ends the lease for local readers before a message is sent that may make another replica primary. */

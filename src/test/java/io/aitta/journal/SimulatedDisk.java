@@ -57,6 +57,7 @@ public final class SimulatedDisk {
     private final ArrayDeque<Write> underWay = new ArrayDeque<>();
     private final ArrayDeque<Row> newest = new ArrayDeque<>();
     private long freeAtNanos;
+    private long progressNanos;
     private long hangsUntilNanos;
     private long failsUntilNanos;
     private int crashes;
@@ -89,6 +90,11 @@ public final class SimulatedDisk {
     /** Completes no writes for this time, from now on. */
     public void hang(long nanos) {
         hangsUntilNanos = time.nanos() + nanos;
+    }
+
+    /** As {@link Journal#unansweredNanos}. */
+    public long unansweredNanos() {
+        return underWay.isEmpty() ? 0 : time.nanos() - progressNanos;
     }
 
     /** Lets all reads and writes fail for this time, from now on. */
@@ -131,6 +137,7 @@ public final class SimulatedDisk {
         freeAtNanos = Math.max(freeAtNanos, time.nanos()) + (50 + random.nextInt(1_000)) * MICRO;
         int crashesNow = crashes;
         time.after(freeAtNanos - time.nanos(), () -> endFirst(crashesNow));
+        progressNanos = underWay.isEmpty() ? time.nanos() : progressNanos;
         underWay.add(new Write(change, promise, () -> promise.success(result)));
         return promise.future();
     }
@@ -144,6 +151,7 @@ public final class SimulatedDisk {
             return;
         }
         var write = underWay.remove();
+        progressNanos = time.nanos();
         if (!fails()) {
             write.change().run();
             write.succeed().run();

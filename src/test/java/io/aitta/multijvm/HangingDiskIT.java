@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The disks with binlogs and stores stop answering: first the disk of one node, then all disks. */
+/** The disks with binlogs and stores become slow, and then stop answering: first the disk of one node, then all disks. */
 @Timeout(240)
 class HangingDiskIT {
     /** Deadline of each operation, with all its retries. A write on slow disks takes seconds. */
@@ -20,39 +22,22 @@ class HangingDiskIT {
     final Stage stage = new Stage();
 
     @Test
-    void othersTakeOverFromADiskThatHangsAndAllGoOnWhenAllDisksAnswerAgain() throws Exception {
+    void writesGoOnOrAreRefusedWithTheReasonAndEverythingRecovers() throws Exception {
         var cluster = stage.cluster(Cluster.Plan.of(3).with("aitta.table.default-partitions=4"));
         try (var disk1 = StoppableDisk.mount(cluster.node(1).dataDir());
                 var disk2 = StoppableDisk.mount(cluster.node(2).dataDir());
                 var disk3 = StoppableDisk.mount(cluster.node(3).dataDir());
                 cluster) {
             cluster.start();
+            var all = List.of(disk1, disk2, disk3);
             try (var load = Load.on(cluster, "default", stage.random(), DEADLINE)) {
-                long begin = System.nanoTime();
-                disk1.hangFor(60);
-                var table = cluster.client(Load.DEADLINE).table("default");
-                Await.until("others are primary of all partitions", Duration.ofSeconds(12), () -> IntStream.range(0, 32)
-                        .allMatch(i -> isWritten(table, "key " + i)));
-                stage.say("a disk hangs; all can be written after %d ms", (System.nanoTime() - begin) / 1_000_000);
-                assertThat(disk1.answers()).isFalse();
-                disk1.goOn();
-                disk1.awaitAnswers();
+                for (var disks : List.of(List.of(disk1), all)) {
+                    clientsAreServedWhileSlow(disks, 2, Duration.ofMillis(50), load);
+                    clientsAreServedWhileSlow(disks, 4, Duration.ofSeconds(1), load);
+                }
+                othersTakeOverFrom(disk1, cluster);
                 load.goesOn();
-                cluster.awaitWhole();
-
-                for (var disk : new StoppableDisk[] {disk1, disk2, disk3}) {
-                    disk.beSlowFor(8);
-                }
-                load.goesOn(1);
-                stage.say("all were served by slow disks");
-                for (var disk : new StoppableDisk[] {disk1, disk2, disk3}) {
-                    disk.awaitAnswers();
-                    disk.hangFor(6);
-                }
-                for (var disk : new StoppableDisk[] {disk1, disk2, disk3}) {
-                    disk.awaitAnswers();
-                }
-                cluster.awaitWhole();
+                writesAreRefusedWhileAllHang(all, cluster);
                 load.goesOn();
                 load.verify();
                 stage.say(load.summary());
@@ -60,12 +45,53 @@ class HangingDiskIT {
         }
     }
 
-    private static boolean isWritten(AittaTable table, String key) {
+    private void clientsAreServedWhileSlow(List<StoppableDisk> disks, int seconds, Duration delay, Load load)
+            throws Exception {
+        for (var disk : disks) {
+            disk.beSlowFor(seconds, delay);
+        }
+        load.goesOn(1);
+        for (var disk : disks) {
+            disk.awaitAnswers();
+        }
+        assertThat(load.failures())
+                .as("%d disks with delays of %s", disks.size(), delay)
+                .isEmpty();
+    }
+
+    private void othersTakeOverFrom(StoppableDisk disk, Cluster cluster) throws Exception {
+        var table = cluster.client(Load.DEADLINE).table("default");
+        assertThat(cluster.primariesOn(cluster.node(1))).isPositive();
+        long begin = System.nanoTime();
+        disk.hangFor(10);
+        Await.until("others are primary of all partitions", Duration.ofSeconds(5), () -> IntStream.range(0, 32)
+                .allMatch(i -> failureOfWrite(table, "key " + i).isEmpty()));
+        stage.say("a disk hangs; all can be written after %d ms", (System.nanoTime() - begin) / 1_000_000);
+        assertThat(disk.answers()).isFalse();
+        disk.awaitAnswers();
+        cluster.awaitWhole();
+    }
+
+    private void writesAreRefusedWhileAllHang(List<StoppableDisk> disks, Cluster cluster) throws Exception {
+        var table = cluster.client(Load.DEADLINE).table("default");
+        for (var disk : disks) {
+            disk.hangFor(10);
+        }
+        Await.until("a write is refused with the reason", Duration.ofSeconds(9), () -> failureOfWrite(table, "key")
+                .filter(failure -> failure.getMessage().contains("its disk may hang"))
+                .isPresent());
+        for (var disk : disks) {
+            disk.awaitAnswers();
+        }
+        cluster.awaitWhole();
+    }
+
+    private static Optional<AittaException> failureOfWrite(AittaTable table, String key) {
         try {
             table.set(key, "value").await();
-            return true;
-        } catch (AittaException notYet) {
-            return false;
+            return Optional.empty();
+        } catch (AittaException failure) {
+            return Optional.of(failure);
         }
     }
 }

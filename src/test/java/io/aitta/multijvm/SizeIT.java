@@ -60,7 +60,8 @@ class SizeIT {
         var cluster = stage.cluster(Cluster.Plan.of(3)
                 .withHeap("144m")
                 .with(
-                        "aitta.store.checkpoint-interval=2 s",
+                        // There is no checkpoint, so the nodes must replay more than fits into their heaps.
+                        "aitta.store.checkpoint-interval=1 h",
                         "aitta.store.block-cache=16 MiB",
                         "aitta.store.write-buffer=16 MiB",
                         "aitta.replication.keep-bytes=1 MiB"));

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 
 /**
  * A separate file system that can stop answering writes for a while, like a failing disk or a lost volume. Only root can
@@ -49,9 +50,11 @@ final class StoppableDisk implements AutoCloseable {
         trouble.getOutputStream().close();
     }
 
-    /** Makes writes wait for up to a second each, for this many seconds. Returns at once. */
-    void beSlowFor(int seconds) throws IOException {
-        begin("for i in $(seq " + seconds + "); do fsfreeze -f \"$0\"; sleep 1; fsfreeze -u \"$0\"; sleep 0.02; done");
+    /** Makes writes wait for up to {@code delay} each, for about this many seconds. Returns at once. */
+    void beSlowFor(int seconds, Duration delay) throws IOException {
+        begin("for i in $(seq " + Duration.ofSeconds(seconds).dividedBy(delay.plusMillis(20))
+                + "); do fsfreeze -f \"$0\"; sleep " + delay.toMillis() / 1e3
+                + "; fsfreeze -u \"$0\"; sleep 0.02; done");
     }
 
     /** Starts a script that also ends the fault, because a disk that hangs for good could not even be unmounted. */

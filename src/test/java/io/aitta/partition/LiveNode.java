@@ -89,6 +89,7 @@ public final class LiveNode implements AutoCloseable {
                 name);
         store = RocksStore.open(dir.resolve("store"), 8 << 20, 4 << 20);
         kit = ActorTestKit.create("live", journal.overrides().withFallback(config));
+        replicas.stalls().start(id, kit.system(), journal::unansweredNanos, StallDetector.LIMIT);
         entities = new ReplicaEntities(kit.system(), directory);
         var calls = new NodeCalls(id, directory, kit.system());
         replicas.onLost(calls::lost);
@@ -147,7 +148,9 @@ public final class LiveNode implements AutoCloseable {
 
     private PeerConnections openPeers() {
         try {
-            return new PeerConnections(id, "127.0.0.1", 0, "", Optional.empty(), directory);
+            return new PeerConnections(id, "127.0.0.1", 0, "", Optional.empty(), directory, () -> replicas.stalls()
+                    .stall()
+                    .isPresent());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -58,6 +58,9 @@ final class ShellNode {
 
     private static final Duration CHECKPOINTS = Duration.ofMillis(700);
 
+    /** Much less than in a real node, so that disks often hang for longer. */
+    private static final Duration STALL = Duration.ofMillis(400);
+
     final NodeId id;
     private final ShellWorld world;
     private final SimulatedDisk disk;
@@ -187,7 +190,8 @@ final class ShellNode {
                     world.random::nextLong,
                     ReplicaMetrics.none());
             front = spawn(Replica.create(ShellWorld.PARTITION, wiring, ref -> {}), "replica");
-            Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS);
+            Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS, 4 << 20);
+            replicas.stalls().start(id, Adapter.toTyped(system), disk::unansweredNanos, STALL);
             spawn(watch(front), "watch");
         }
 

@@ -205,7 +205,8 @@ final class ShellWorld implements AutoCloseable {
             }
         } else {
             silentSince.remove(link);
-            node.process().orElseThrow().directory.found(other.id, true);
+            var stall = other.process().orElseThrow().replicas.stalls().stall();
+            node.process().orElseThrow().directory.found(other.id, stall.isEmpty());
         }
     }
 

@@ -27,6 +27,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
 import org.slf4j.Logger;
@@ -41,7 +42,8 @@ import org.slf4j.LoggerFactory;
  * in both directions work. So a killed process is noticed immediately, and if a port is blocked, both nodes notice it.
  *
  * <p>The node that connects begins with {@link #GREETING} and its id, and gets the greeting back. Then it sends messages, each
- * after its length. Length 0 is a ping, which the other node answers with 0. A message may be lost if its connection fails.
+ * after its length. Length 0 is a ping, which the other node answers with 0, or with 1 while its disk hangs. It then counts as
+ * unreachable too. A message may be lost if its connection fails.
  *
  * <p>Thread-safe. {@link #send} never blocks.
  */
@@ -52,6 +54,7 @@ public final class PeerConnections implements AutoCloseable {
     private static final int GREETING = 0x41495401;
 
     private static final int PING = 0;
+    private static final int STALLED = 1;
     private static final int PING_MILLIS = 1_000;
     /** The limit for the answer to a greeting or a ping. */
     private static final int ANSWER_LIMIT_MILLIS = 3_000;
@@ -76,6 +79,7 @@ public final class PeerConnections implements AutoCloseable {
     private final InetSocketAddress source;
     private final Optional<NodeTls> tls;
     private final NodeDirectory directory;
+    private final BooleanSupplier isStalled;
     private final Map<NodeId, Connection> connections = new ConcurrentHashMap<>();
     /** The number of connections that each node has opened to this one; never 0. */
     private final Map<NodeId, Integer> heard = new ConcurrentHashMap<>();
@@ -93,14 +97,22 @@ public final class PeerConnections implements AutoCloseable {
      * @param sourceHost the address from which connections to other nodes are opened; empty: any
      * @param tls empty: connections are not encrypted
      * @param directory provides the addresses of other nodes, and learns which of them are connected
+     * @param isStalled whether this node's replicas wait for a disk that hangs; must not block
      */
     public PeerConnections(
-            NodeId self, String host, int port, String sourceHost, Optional<NodeTls> tls, NodeDirectory directory)
+            NodeId self,
+            String host,
+            int port,
+            String sourceHost,
+            Optional<NodeTls> tls,
+            NodeDirectory directory,
+            BooleanSupplier isStalled)
             throws IOException {
         this.self = self;
         this.source = sourceHost.isEmpty() ? null : new InetSocketAddress(sourceHost, 0);
         this.tls = tls;
         this.directory = directory;
+        this.isStalled = isStalled;
         server = new ServerSocket();
         try {
             server.setReuseAddress(true);
@@ -142,7 +154,8 @@ public final class PeerConnections implements AutoCloseable {
 
     private boolean isConnected(NodeId node) {
         var connection = connections.get(node);
-        return node.equals(self) || connection != null && connection.isAnswered && heard.containsKey(node);
+        return node.equals(self)
+                || connection != null && connection.isAnswered && !connection.isOtherStalled && heard.containsKey(node);
     }
 
     /** Sends a message to a node, if it is a member of the cluster. */
@@ -200,6 +213,8 @@ public final class PeerConnections implements AutoCloseable {
         private volatile boolean isFull;
         /** Whether the other node answers. Stays true for a moment when the connection is lost. */
         private volatile boolean isAnswered;
+        /** Whether the other node has answered the last ping with {@link #STALLED}. */
+        private volatile boolean isOtherStalled;
         /** The time of the last answer, or of the last attempt to connect if that is later. */
         private volatile long aliveNanos = System.nanoTime();
         /** Used only by the thread: when the first attempt failed; null while the connection works. */
@@ -295,15 +310,24 @@ public final class PeerConnections implements AutoCloseable {
                 if (System.nanoTime() - pingAt >= 0) {
                     out.writeInt(PING);
                     out.flush();
-                    if (in.readInt() != PING) {
-                        throw new IOException("the answer to a ping was not valid");
-                    }
-                    aliveNanos = System.nanoTime();
+                    onPingAnswered(in.readInt());
                     pingAt = aliveNanos + TimeUnit.MILLISECONDS.toNanos(PING_MILLIS);
                 } else if (waiting.isEmpty()) {
                     out.flush();
                     isFull = false;
                 }
+            }
+        }
+
+        private void onPingAnswered(int answer) throws IOException {
+            if (answer != PING && answer != STALLED) {
+                throw new IOException("the answer to a ping was not valid");
+            }
+            aliveNanos = System.nanoTime();
+            if (isOtherStalled != (answer == STALLED)) {
+                isOtherStalled = answer == STALLED;
+                LOG.info(isOtherStalled ? "The disk of node {} hangs" : "The disk of node {} answers again", node);
+                changed(node);
             }
         }
 
@@ -428,7 +452,7 @@ public final class PeerConnections implements AutoCloseable {
             while (true) {
                 int length = in.readInt();
                 if (length == PING) {
-                    answer(out, PING);
+                    answer(out, isStalled.getAsBoolean() ? STALLED : PING);
                 } else {
                     receiver.accept(PeerCodec.decode(readMessage(in, length)));
                 }

@@ -9,6 +9,7 @@ import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.Placements;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaRefs;
+import io.aitta.partition.StallDetector.Stall;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.store.StoreException;
@@ -81,7 +82,7 @@ public final class PartitionRouter implements PartitionAccess {
                 if (message instanceof Replica.Answer answer) {
                     take(answer);
                 } else if (message instanceof NodeLost lost) {
-                    onNodeLost(lost.node());
+                    giveUpOn(lost.node(), "node " + lost.node() + " was lost while it had the write");
                 } else {
                     sweep();
                 }
@@ -148,7 +149,7 @@ public final class PartitionRouter implements PartitionAccess {
     public CompletionStage<GetAnswer> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
         var local = replicas.get(partition);
-        if (local != null) {
+        if (local != null && stall().filter(Stall::blocksThreads).isEmpty()) {
             try {
                 var reading = local.read(gets, level);
                 if (reading.isPresent()) {
@@ -199,6 +200,11 @@ public final class PartitionRouter implements PartitionAccess {
             return;
         }
         var node = to.get();
+        var stall = stall();
+        if (stall.isPresent() && (node.equals(self) || stall.get().blocksThreads())) {
+            refuse(request, Reason.NO_PRIMARY, stall.get().reason());
+            return;
+        }
         long correlation = lastCorrelation.incrementAndGet();
         request.sentTo = node;
         waiting.put(correlation, request);
@@ -226,16 +232,16 @@ public final class PartitionRouter implements PartitionAccess {
 
     /**
      * Chooses the node for a request: the primary if it is known and reachable, otherwise this node's own replica, which finds
-     * the primary, otherwise any reachable node. This node comes last if its replica has not started yet.
+     * the primary, otherwise any reachable node. This node comes last if its replica has not started yet, or if its disk hangs.
      */
     private Optional<NodeId> route(PartitionId partition) {
         var local = replicas.get(partition);
         var known = local == null ? Optional.<NodeId>empty() : local.primary();
         var primary = known.isPresent() ? known : placements.primaryOf(partition);
-        if (primary.isPresent() && calls.isReachable(primary.get())) {
+        if (primary.isPresent() && isWorking(primary.get())) {
             return primary;
         }
-        if (local != null) {
+        if (local != null && isWorking(self)) {
             return Optional.of(self);
         }
         return otherHolder(partition).or(() -> Optional.of(self).filter(placements.holdersOf(partition)::contains));
@@ -247,7 +253,7 @@ public final class PartitionRouter implements PartitionAccess {
      */
     private Optional<NodeId> routeRead(PartitionId partition, ReadLevel level) {
         var local = replicas.get(partition);
-        if (local != null && local.isAboutToReach(level)) {
+        if (local != null && local.isAboutToReach(level) && isWorking(self)) {
             return Optional.of(self);
         }
         return ReadLevel.EVENTUAL.equals(level) ? otherHolder(partition).or(() -> route(partition)) : route(partition);
@@ -261,6 +267,15 @@ public final class PartitionRouter implements PartitionAccess {
 
     private long nowNanos() {
         return replicas.clock().nanos();
+    }
+
+    /** Whether the node can be reached, and its disk does not hang. */
+    private boolean isWorking(NodeId node) {
+        return node.equals(self) ? stall().isEmpty() : calls.isReachable(node);
+    }
+
+    private Optional<Stall> stall() {
+        return replicas.stalls().stall();
     }
 
     // ---- answers ------------------------------------------------------------------------------------------------
@@ -326,6 +341,7 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void sweep() {
+        stall().ifPresent(stall -> giveUpOn(self, stall.reason()));
         long now = nowNanos();
         waiting.forEach((correlation, request) -> {
             if (request.deadlineNanos + GRACE_NANOS - now <= 0 && waiting.remove(correlation, request)) {
@@ -346,13 +362,13 @@ public final class PartitionRouter implements PartitionAccess {
      * Ends the writes that wait for a lost node, with an unknown outcome, and sends the reads to another node. The lost node is
      * unlikely to answer before the deadline.
      */
-    private void onNodeLost(NodeId node) {
+    private void giveUpOn(NodeId node, String why) {
         waiting.forEach((correlation, request) -> {
             if (node.equals(request.sentTo) && waiting.remove(correlation, request)) {
                 if (request instanceof PendingRequest.Read read) {
                     sendRead(read);
                 } else {
-                    request.unknown(0, request.count(), "node " + node + " was lost while it had the write");
+                    request.unknown(0, request.count(), why);
                 }
             }
         });

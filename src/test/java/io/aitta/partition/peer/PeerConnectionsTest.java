@@ -246,7 +246,7 @@ class PeerConnectionsTest {
     }
 
     private PeerConnections open(NodeId self, int port, Optional<NodeTls> tls, Directory directory) throws IOException {
-        var connections = new PeerConnections(self, HOST, port, "", tls, directory);
+        var connections = new PeerConnections(self, HOST, port, "", tls, directory, () -> false);
         opened.add(connections);
         return connections;
     }

@@ -1,0 +1,94 @@
+package io.aitta.partition;
+
+import io.aitta.core.NodeId;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Notices when this node's replicas wait for a disk that does not answer. The node then counts as unreachable for replication,
+ * so that other nodes elect new primaries, and it gives its own replicas no more requests. Nothing is stopped: when the disk
+ * answers, the replicas go on. A disk that finishes one piece of work after the other is not stalled, however much waits for it.
+ *
+ * <p>Thread-safe.
+ */
+public final class StallDetector {
+    /** Other nodes notice a stall within a second more, so they have new primaries within 5 s of its beginning. */
+    public static final Duration LIMIT = Duration.ofMillis(2_500);
+
+    private static final Logger LOG = LoggerFactory.getLogger(StallDetector.class);
+    private static final int CHECKS_PER_LIMIT = 20;
+
+    /**
+     * @param reason a message for clients
+     * @param blocksThreads whether a thread of the replicas waits. The node may then be unable to receive other nodes' answers
+     */
+    public record Stall(String reason, boolean blocksThreads) {}
+
+    private final LongSupplier nanos;
+    /** The threads of replicas that are in a call to the store, with the time at which the call began. */
+    private final Map<Thread, Long> inStore = new ConcurrentHashMap<>();
+
+    private volatile Optional<Stall> stall = Optional.empty();
+
+    StallDetector(LongSupplier nanos) {
+        this.nanos = nanos;
+    }
+
+    /**
+     * Begins to check the disks, until the actor system ends.
+     *
+     * @param journalBusyNanos for how long the journal has worked on its present group of writes; must not block
+     * @param limit one piece of work that takes longer than this is a stall
+     */
+    public void start(NodeId self, ActorSystem<?> system, LongSupplier journalBusyNanos, Duration limit) {
+        var interval = limit.dividedBy(CHECKS_PER_LIMIT);
+        system.scheduler()
+                .scheduleWithFixedDelay(
+                        interval,
+                        interval,
+                        () -> publish(find(self, journalBusyNanos.getAsLong(), limit)),
+                        system.executionContext());
+    }
+
+    /** The present stall; empty if the disks answer. */
+    public Optional<Stall> stall() {
+        return stall;
+    }
+
+    /** Makes a call to the store on a thread of the replicas. Such calls must not be nested. */
+    <T> T watch(Supplier<T> call) {
+        inStore.put(Thread.currentThread(), nanos.getAsLong());
+        try {
+            return call.get();
+        } finally {
+            inStore.remove(Thread.currentThread());
+        }
+    }
+
+    private Optional<Stall> find(NodeId self, long journalBusyNanos, Duration limit) {
+        long now = nanos.getAsLong();
+        boolean isStore = inStore.values().stream().anyMatch(since -> now - since > limit.toNanos());
+        if (!isStore && journalBusyNanos <= limit.toNanos()) {
+            return Optional.empty();
+        }
+        String reason = "the " + (isStore ? "store" : "journal") + " of node " + self
+                + " has not answered for more than " + limit.toMillis() + " ms; its disk may hang";
+        return Optional.of(new Stall(reason, isStore));
+    }
+
+    private void publish(Optional<Stall> found) {
+        if (!found.equals(stall)) {
+            stall = found;
+            found.ifPresentOrElse(
+                    begun -> LOG.warn("Other nodes are asked to take over, because {}", begun.reason()),
+                    () -> LOG.info("The disks answer again, and the replicas of this node go on"));
+        }
+    }
+}

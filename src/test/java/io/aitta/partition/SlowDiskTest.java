@@ -1,0 +1,143 @@
+package io.aitta.partition;
+
+import static io.aitta.partition.Statuses.N1;
+import static io.aitta.partition.Statuses.N2;
+import static io.aitta.partition.Statuses.N3;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.core.kv.Operations;
+import io.aitta.core.replication.Input;
+import io.aitta.core.replication.LogIndex;
+import io.aitta.core.replication.Term;
+import io.aitta.journal.StalledDisk;
+import io.aitta.partition.PartitionAccess.Acknowledgement;
+import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Real replicas on disks that are slow or hang: writes go on or are refused with the reason, and everything recovers. */
+@Timeout(120)
+class SlowDiskTest extends LiveGroup {
+    private static final Duration TAKE_OVER = Duration.ofSeconds(5);
+
+    @Test
+    void anotherPrimaryTakesOverFromAJournalThatHangsAndItsNodePassesWritesOn() {
+        var old = primaryOfThree();
+        try (var disk = stall(old)) {
+            var begun = write(old);
+            awaitTakeOverFrom(old);
+            assertThat(begun.join()).isInstanceOf(WriteAnswer.Unknown.class);
+            assertThat(write(old).join()).isInstanceOf(WriteAnswer.Done.class);
+        }
+        awaitRecoveryOf(old);
+    }
+
+    @Test
+    void anotherPrimaryTakesOverFromAJournalThatHangsDuringACheckpoint() {
+        var old = primaryOfThree();
+        var mark = old.replicas.get(P).store().mark();
+        old.store.flush();
+        var untilTheEventWaits = stall(old);
+        old.await("the disk hangs", () -> old.journal.queueDepth() == 0);
+        old.replicas
+                .get(P)
+                .decide(new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
+        old.await("the checkpoint's event waits", () -> old.journal.queueDepth() > 0);
+        try (var disk = stall(old)) {
+            untilTheEventWaits.close();
+            write(old);
+            awaitTakeOverFrom(old);
+        }
+        awaitRecoveryOf(old);
+    }
+
+    @Test
+    void anotherPrimaryTakesOverFromAStoreThatHangsAndItsNodeRefusesWithTheReason() {
+        var old = primaryOfThree();
+        var answers = new CompletableFuture<Void>();
+        old.replicas.get(P).appliedListeners().add(entry -> answers.join());
+        try {
+            write(old);
+            awaitTakeOverFrom(old);
+            assertRefused(write(old), "the store of node " + old.id + " has not answered for");
+            assertThat(write(otherThan(old)).join()).isInstanceOf(WriteAnswer.Done.class);
+        } finally {
+            answers.complete(null);
+        }
+        awaitRecoveryOf(old);
+    }
+
+    @Test
+    void whileAllJournalsHangWritesAreRefusedWithTheReason() {
+        var primary = primaryOfThree();
+        try (var disk1 = stall(nodes.get(0));
+                var disk2 = stall(nodes.get(1));
+                var disk3 = stall(nodes.get(2))) {
+            assertThat(write(primary).join()).isInstanceOf(WriteAnswer.Unknown.class);
+            for (var node : nodes) {
+                node.await("it reaches nobody", () -> nodes.stream()
+                        .noneMatch(other -> other != node && node.directory.isReachable(other.id)));
+                assertRefused(write(node), "the journal of node " + node.id + " has not answered for");
+            }
+        }
+        nodes.forEach(this::awaitRecoveryOf);
+    }
+
+    /** An overloaded disk has not failed. */
+    @Test
+    void aWriteMayWaitLongForADiskThatMakesProgress() {
+        start(N1);
+        var node = nodes.get(0);
+        for (int i = 0; i < 5; i++) {
+            new StalledDisk(node.journal, ReplicaLog.persistenceId(node.id, P), Duration.ofSeconds(1));
+        }
+        assertThat(write(node).join()).isInstanceOf(WriteAnswer.Done.class);
+    }
+
+    private LiveNode primaryOfThree() {
+        start(N1, N2, N3);
+        var primary = primary().orElseThrow();
+        primary.write(P, "k", new byte[3]);
+        return primary;
+    }
+
+    private static StalledDisk stall(LiveNode node) {
+        return new StalledDisk(node.journal, ReplicaLog.persistenceId(node.id, P));
+    }
+
+    private static CompletableFuture<WriteAnswer> write(LiveNode node) {
+        var set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[4]), null);
+        return node.router
+                .write(P, set, Acknowledgement.QUORUM, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))
+                .toCompletableFuture()
+                .orTimeout(20, TimeUnit.SECONDS);
+    }
+
+    private static void assertRefused(CompletableFuture<WriteAnswer> answer, String reason) {
+        assertThat(answer.join()).isInstanceOfSatisfying(WriteAnswer.Refused.class, refused -> assertThat(
+                        refused.refusal().message())
+                .contains(reason));
+    }
+
+    private void awaitTakeOverFrom(LiveNode old) {
+        long begin = System.nanoTime();
+        otherThan(old).await("another node is primary", () -> nodes.stream()
+                .anyMatch(node -> node != old && node.isPrimary(P)));
+        assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(TAKE_OVER);
+    }
+
+    private void awaitRecoveryOf(LiveNode node) {
+        node.await("it takes writes", () -> write(node).join() instanceof WriteAnswer.Done);
+        long index = nodes.stream()
+                .mapToLong(one -> one.replicas.get(P).appliedIndex())
+                .max()
+                .orElseThrow();
+        node.await("it has caught up", () -> node.replicas.get(P).appliedIndex() >= index);
+        assertThat(node.read(P, "k", ReadLevel.EVENTUAL)).hasSize(4);
+    }
+}

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** A node is down while more and more data is written, with values of all sizes, and catches up while clients go on. */
 @Timeout(600)
 class LagIT {
-    /** Data written each time while the node is down, in MB. More: {@code -Daitta.lag.megabytes=1,100,500}. */
-    private static final String MEGABYTES = System.getProperty("aitta.lag.megabytes", "1,20");
+    /** More than a binlog keeps, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
+    private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", 60);
 
     private static final int LARGEST_VALUE = 512 << 10;
     private static final int LARGEST_REQUEST = 4 << 20;
@@ -27,31 +27,49 @@ class LagIT {
 
     @Test
     void aNodeCatchesUpHoweverMuchItHasMissed() {
-        // The last time, the binlogs no longer contain everything that the node has missed.
         var cluster = stage.cluster(Cluster.Plan.of(3)
                         .with(
                                 "aitta.table.default-partitions=4",
                                 "aitta.store.checkpoint-interval=2 s",
-                                "aitta.replication.keep-bytes=2 MiB"))
+                                "aitta.replication.keep-bytes=48 MiB"))
                 .start();
         try (var load = Load.on(cluster, "default", stage.random())) {
-            for (String megabytes : MEGABYTES.split(",")) {
-                var away = cluster.withMostPrimaries();
-                cluster.kill(away);
-                load.goesOn();
-                write(cluster, Long.parseLong(megabytes) * 1_000_000);
-                long begin = System.nanoTime();
-                cluster.restart(away);
-                var healthy = shell(cluster).run("wait-healthy", "--timeout", "120s");
-                assertThat(healthy.status()).as(healthy.err()).isZero();
-                stage.say("%s has caught up on %s MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
-                load.goesOn();
-            }
+            assertThat(copiesAfterMissing(1, "all partitions", cluster, load)).isZero();
+            assertThat(copiesAfterMissing(100, "all partitions", cluster, load)).isZero();
+            assertThat(copiesAfterMissing(TOO_MUCH, "{one partition}", cluster, load))
+                    .isPositive();
             load.verify();
             stage.say(load.summary());
         }
+    }
+
+    /** Returns how many full copies a node has needed to catch up. */
+    private long copiesAfterMissing(long megabytes, String keyPrefix, Cluster cluster, Load load) {
+        var away = cluster.withMostPrimaries();
+        cluster.kill(away);
+        load.goesOn();
+        write(cluster, keyPrefix, megabytes * 1_000_000);
+        long begin = System.nanoTime();
+        cluster.restart(away);
+        var healthy = shell(cluster).run("wait-healthy", "--timeout", "120s");
+        assertThat(healthy.status()).as(healthy.err()).isZero();
+        // A few large entries do not count as lag.
+        Await.until("all replicas are equal", Duration.ofSeconds(60), () -> areReplicasEqual(cluster));
+        stage.say("%s has caught up on %d MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
+        load.goesOn();
+        return away.get("/metrics")
+                .orElseThrow()
+                .body()
+                .lines()
+                .filter(line -> line.startsWith("aitta_full_copies_total"))
+                .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private static boolean areReplicasEqual(Cluster cluster) {
         var compared = shell(cluster).run("check", "--deep");
-        assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
+        return (compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
     }
 
     private static Shell shell(Cluster cluster) {
@@ -59,7 +77,7 @@ class LagIT {
     }
 
     /** Writes values of all sizes up to {@link #LARGEST_VALUE}, and overwrites the same keys again and again. */
-    private void write(Cluster cluster, long bytes) {
+    private void write(Cluster cluster, String keyPrefix, long bytes) {
         var table = cluster.client(Duration.ofSeconds(20)).table("default");
         var random = stage.random();
         while (bytes > 0) {
@@ -69,7 +87,7 @@ class LagIT {
                 var value = new byte[random.nextInt(4) == 0 ? LARGEST_VALUE : random.nextInt(LARGEST_VALUE)];
                 random.nextBytes(value);
                 entries.add(new SimpleImmutableEntry<>(
-                        Load.bytes("large-" + random.nextInt(100)), ByteString.copyFrom(value)));
+                        Load.bytes(keyPrefix + random.nextInt(100)), ByteString.copyFrom(value)));
                 request += value.length;
             }
             assertThat(table.multiSet(entries).await()).allMatch(WriteOutcome.Written.class::isInstance);

@@ -2,13 +2,17 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.Shell;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Random faults follow each other before the cluster has recovered from the last one, while replicas keep moving. */
+/**
+ * Random faults follow each other before the cluster has recovered from the last one, while replicas keep moving. Each fault meets requests at
+ * and beyond the limits. These are more than a binlog keeps, so replicas that miss them need full copies.
+ */
 class StormIT {
     /** Longer: {@code mvn verify -Dit.test=StormIT -Daitta.storm.seconds=600}. */
     private static final long SECONDS = Long.getLong("aitta.storm.seconds", 15);
@@ -20,7 +24,11 @@ class StormIT {
 
     @Test
     void whateverHappensNothingAcknowledgedIsLostOrDoneTwiceAndNothingStaleIsRead() {
-        var cluster = stage.cluster(Cluster.Plan.of(4).withCuttableLinks()).start();
+        var cluster = stage.cluster(Cluster.Plan.of(4)
+                        .withCuttableLinks()
+                        .with("aitta.store.checkpoint-interval=2 s", "aitta.replication.keep-bytes=2 MiB"))
+                .start();
+        var heavy = new HeavyClient(cluster, new Random(stage.random().nextLong()));
         try (var servers = LossyServers.before(cluster, stage.random());
                 var load = Load.withRedis(cluster, "default", stage.random(), 2)) {
             servers.beginToLose();
@@ -28,8 +36,11 @@ class StormIT {
             try (var restless =
                     Restless.on(cluster, "default", new Random(stage.random().nextLong()))) {
                 while (System.nanoTime() - end < 0) {
+                    heavy.begin();
+                    Await.pass(Duration.ofMillis(stage.random().nextInt(500)));
                     trouble(cluster, cluster.node(1 + stage.random().nextInt(4)));
                     load.goesOn();
+                    heavy.verify();
                 }
                 cluster.awaitWhole();
                 restless.awaitOneMore();
@@ -41,6 +52,12 @@ class StormIT {
             stage.say("%s; %d answers lost on purpose", load.summary(), servers.answersLost());
             assertThat(servers.answersLost()).isPositive();
         }
+        heavy.begin();
+        heavy.verify();
+        stage.say("%d of %d heavy writes were acknowledged", heavy.acknowledged(), heavy.sent());
+        assertThat(heavy.acknowledged()).isPositive();
+        var compared = new Shell(cluster.node(1).endpoint().toString()).run("check", "--deep");
+        assertThat(compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
     }
 
     private void trouble(Cluster cluster, NodeProcess node) {

@@ -16,7 +16,8 @@ interface OrderSender {
      * The reasons for which {@code _meta} refuses to store a new topology. Clients get NO_ORCHESTRATOR instead, because
      * in other requests these reasons are about the client's own table.
      */
-    Set<String> CANNOT_WRITE = Set.of("NO_PRIMARY", "DISK_FULL", "TOO_STALE", "SCAN_EXPIRED", "STOPPING");
+    Set<String> CANNOT_WRITE =
+            Set.of("NO_PRIMARY", "DISK_FULL", "DISK_STALLED", "TOO_STALE", "SCAN_EXPIRED", "STOPPING");
 
     /** Like {@link io.aitta.orchestrator.OrchestratorClient#order}, whose stage never fails. */
     CompletionStage<OrchestratorReply> order(Order order, long deadlineNanos);

@@ -40,6 +40,7 @@ final class Calls {
     /** With less time left there is no further attempt. It would time out and hide the error of the attempt before. */
     private static final long MIN_TIME_LEFT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
+    private static final Set<String> NODE_IS_GONE = Set.of("UNREACHABLE", "STOPPING", "DISK_STALLED");
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
 
     private final Transport transport;
@@ -322,7 +323,7 @@ final class Calls {
 
         /** Returns whether only this node is unavailable, so that another one can be tried immediately. */
         private static boolean isGone(AittaException error) {
-            return error.reason().equals("UNREACHABLE") || error.reason().equals("STOPPING");
+            return NODE_IS_GONE.contains(error.reason());
         }
 
         private void giveUp(AittaException why) {

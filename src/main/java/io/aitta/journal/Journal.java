@@ -127,7 +127,7 @@ public final class Journal implements AutoCloseable {
     }
 
     /**
-     * For how long the journal has had work and finished none of it, in nanoseconds; 0 if it is idle. The time that a write
+     * For how long the journal has worked on its present group of writes, in nanoseconds; 0 if it is idle. The time that a write
      * waits behind others does not count. Never blocks.
      */
     public long unansweredNanos() {

@@ -60,7 +60,6 @@ final class JournalWriter implements AutoCloseable {
         final boolean assignsNumber;
         final long bytes;
         final BinlogWork<T> work;
-        final long askedNanos = System.nanoTime();
         final CompletableFuture<T> future = new CompletableFuture<>();
         T result;
 
@@ -134,10 +133,6 @@ final class JournalWriter implements AutoCloseable {
     /** See {@link Journal#unansweredNanos}. */
     long unansweredNanos() {
         Long busySince = busySinceNanos;
-        if (busySince == null) {
-            Task<?> first = queue.peek();
-            busySince = first == null ? null : (Long) first.askedNanos;
-        }
         return busySince == null ? 0 : Math.max(0, System.nanoTime() - busySince);
     }
 
@@ -236,6 +231,7 @@ final class JournalWriter implements AutoCloseable {
             return;
         }
         for (Task<?> task : group) {
+            busySinceNanos = System.nanoTime();
             writeGroup(List.of(task));
         }
     }

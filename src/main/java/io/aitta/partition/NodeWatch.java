@@ -30,7 +30,7 @@ public final class NodeWatch {
                 if (members.take(event)) {
                     for (var node : directory.update(members.all(), member -> isReachable(member, members))) {
                         if (!directory.nodes().contains(node)) {
-                            replicas.clock().forget(node);
+                            replicas.clock().retain(directory.nodes());
                         }
                         replicas.tellReachability(node, directory.isReachable(node));
                     }

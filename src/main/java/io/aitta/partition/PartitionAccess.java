@@ -115,6 +115,8 @@ public interface PartitionAccess {
         OVERLOADED,
         /** A disk is nearly full, and the write would add data; deletes are accepted. A later retry may succeed. */
         DISK_FULL,
+        /** The disk of a node hangs. A retry at another node may succeed. */
+        DISK_STALLED,
         /** The deadline passed before the work was begun. */
         DEADLINE_EXCEEDED,
         /** The topology has no such partition (any more). */

@@ -49,8 +49,14 @@ public final class PeerMail {
         this.network = network;
     }
 
-    /** Sends a message of a local replica to the replica on another node, at the end of the caller's round. */
+    /**
+     * Sends a message of a local replica to the replica on another node, at the end of the caller's round. While this node's
+     * disk hangs, the message is dropped: it would renew a primary's lease, and keep the others from electing a new one.
+     */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
+        if (replicas.stalls().stall().isPresent()) {
+            return;
+        }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Letter(partition, message));
         Round.atEnd(flush);
     }

@@ -445,7 +445,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var status = local.status().orElse(null);
         var stall = local.stalls.stall();
         if (stall.isPresent()) {
-            refuseAll(Reason.NO_PRIMARY, stall.get().reason());
+            refuseAll(Reason.DISK_STALLED, stall.get().reason());
         } else if (status != null && !(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
         }

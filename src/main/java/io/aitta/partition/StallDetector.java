@@ -2,9 +2,11 @@ package io.aitta.partition;
 
 import io.aitta.core.NodeId;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -12,9 +14,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices when this node's replicas wait for a disk that does not answer. The node then counts as unreachable for replication,
- * so that other nodes elect new primaries, and it gives its own replicas no more requests. Nothing is stopped: when the disk
- * answers, the replicas go on. A disk that finishes one piece of work after the other is not stalled, however much waits for it.
+ * Notices when this node's replicas wait for a disk that does not answer. Other nodes then count it as unreachable, and
+ * elect new primaries. Its own replicas send no messages and get no requests. Nothing is stopped: when the disk answers, they go on.
+ *
+ * <p>A stall is one group of writes to the journal, or one call to the store, that takes too long. The time that work waits
+ * behind other work does not count.
  *
  * <p>Thread-safe.
  */
@@ -35,6 +39,7 @@ public final class StallDetector {
     /** The threads of replicas that are in a call to the store, with the time at which the call began. */
     private final Map<Thread, Long> inStore = new ConcurrentHashMap<>();
 
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
     private volatile Optional<Stall> stall = Optional.empty();
 
     StallDetector(LongSupplier nanos) {
@@ -62,6 +67,11 @@ public final class StallDetector {
         return stall;
     }
 
+    /** @param listener called when a stall has begun or ended; must not block */
+    public void onChange(Runnable listener) {
+        listeners.add(listener);
+    }
+
     /** Makes a call to the store on a thread of the replicas. Such calls must not be nested. */
     <T> T watch(Supplier<T> call) {
         inStore.put(Thread.currentThread(), nanos.getAsLong());
@@ -83,12 +93,13 @@ public final class StallDetector {
         return Optional.of(new Stall(reason, isStore));
     }
 
-    private void publish(Optional<Stall> found) {
+    void publish(Optional<Stall> found) {
         if (!found.equals(stall)) {
             stall = found;
             found.ifPresentOrElse(
                     begun -> LOG.warn("Other nodes are asked to take over, because {}", begun.reason()),
                     () -> LOG.info("The disks answer again, and the replicas of this node go on"));
+            listeners.forEach(Runnable::run);
         }
     }
 }

@@ -72,7 +72,8 @@ final class RedisException extends RuntimeException {
                         : "ERR increment or decrement would overflow";
             case "VALUE_TOO_LARGE" -> "ERR string exceeds maximum allowed size (" + problem.message() + ")";
             // Clients of a cluster try these again.
-            case "NO_QUORUM", "NO_PRIMARY", "STOPPING", "PARTITION_NOT_FOUND" -> "CLUSTERDOWN " + problem.message();
+            case "NO_QUORUM", "NO_PRIMARY", "STOPPING", "DISK_STALLED", "PARTITION_NOT_FOUND" ->
+                "CLUSTERDOWN " + problem.message();
             case "OVERLOADED", "SESSION_FULL", "QUOTA_EXCEEDED", "TOO_STALE" -> "TRYAGAIN " + problem.message();
             case "DISK_FULL" -> "OOM " + problem.message();
             case "NO_TOKEN" -> "NOAUTH Authentication required.";

@@ -30,6 +30,7 @@ final class StepRunner {
             "NO_PRIMARY",
             "PARTITION_NOT_FOUND",
             "STOPPING",
+            "DISK_STALLED",
             "OVERLOADED",
             "TOO_STALE",
             "OUTCOME_UNKNOWN",

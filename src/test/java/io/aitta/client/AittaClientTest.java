@@ -42,6 +42,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(30)
 class AittaClientTest {
@@ -189,10 +191,11 @@ class AittaClientTest {
         assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
     }
 
-    @Test
-    void aNodeThatIsStoppingIsLeftForAnotherAtOnce() {
+    @ParameterizedTest
+    @ValueSource(strings = {"STOPPING", "DISK_STALLED"})
+    void aNodeThatCannotServeIsLeftForAnotherAtOnce(String reason) {
         learnTopology();
-        cluster.refuseNext(Status.Code.UNAVAILABLE, "STOPPING", "ask another one", Duration.ofSeconds(60));
+        cluster.refuseNext(Status.Code.UNAVAILABLE, reason, "ask another one", Duration.ofSeconds(60));
         assertThat(table.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
     }
 

@@ -78,7 +78,7 @@ class HangingDiskIT {
             disk.hangFor(10);
         }
         Await.until("a write is refused with the reason", Duration.ofSeconds(9), () -> failureOfWrite(table, "key")
-                .filter(failure -> failure.getMessage().contains("its disk may hang"))
+                .filter(failure -> failure.reason().equals("DISK_STALLED"))
                 .isPresent());
         for (var disk : disks) {
             disk.awaitAnswers();

@@ -4,6 +4,7 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.replication.Status;
 import io.aitta.store.ReplicaStore;
+import java.util.Optional;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestInbox;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -34,6 +35,13 @@ public final class FakeReplicas {
 
     public static void remove(LocalReplicas node, LocalReplica replica) {
         node.remove(replica);
+    }
+
+    /** Lets the node's journal hang, or answer again. */
+    public static void stall(LocalReplicas node, boolean hangs) {
+        node.stalls()
+                .publish(Optional.of(new StallDetector.Stall("the test lets the journal hang", false))
+                        .filter(stall -> hangs));
     }
 
     public static void tellReachability(LocalReplicas node, NodeId other, boolean reachable) {

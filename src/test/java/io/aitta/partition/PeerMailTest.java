@@ -24,8 +24,8 @@ import org.junit.jupiter.api.Test;
 
 class PeerMailTest {
     private final List<Bundle> sent = new ArrayList<>();
-    private final PeerMail mail =
-            new PeerMail(N1, new LocalReplicas(), new NodeDirectory(), (to, one) -> sent.add(one));
+    private final LocalReplicas replicas = new LocalReplicas();
+    private final PeerMail mail = new PeerMail(N1, replicas, new NodeDirectory(), (to, one) -> sent.add(one));
 
     @Test
     void eachNodeGetsOneMessageForAllPartitionsAtTheEndOfARound() {
@@ -50,6 +50,15 @@ class PeerMailTest {
         });
         assertThat(sent).extracting(PeerMailTest::partitions).containsExactly(List.of(0, 1), List.of(2), List.of(3));
         assertThat(sent).allMatch(bundle -> PeerCodec.encode(bundle).length <= Sizes.FRAME);
+    }
+
+    @Test
+    void replicasAreSilentWhileTheirDiskHangs() {
+        FakeReplicas.stall(replicas, true);
+        post(0, N2, 10);
+        FakeReplicas.stall(replicas, false);
+        post(1, N2, 10);
+        assertThat(sent).extracting(PeerMailTest::partitions).containsExactly(List.of(1));
     }
 
     private void post(int partition, NodeId to, int bytes) {

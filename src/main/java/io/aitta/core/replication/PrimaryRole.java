@@ -19,8 +19,8 @@ final class PrimaryRole {
     private static final long NEVER = ReplicaCore.NEVER;
     /** The maximum number of entries that are kept for a peer. Each takes about 36 bytes of memory. */
     private static final long MAX_HELD_ENTRIES = 5_000_000;
-    /** No entries are kept for a peer that has not answered this number of messages in a row. */
-    private static final int MAX_UNANSWERED = 20;
+    /** No entries are kept for a peer that has not answered for this time. A shorter outage does not waste its copy. */
+    private static final long MAX_SILENCE_NANOS = 30_000_000_000L;
     /** A peer that lacks at most this number of full messages will have them soon. */
     private static final long NEAR_MESSAGES = 4;
 
@@ -262,10 +262,9 @@ final class PrimaryRole {
      * The first entry that must stay in the log for peers that receive a copy; empty if there is none. Without these entries, a
      * copy would be outdated when it is complete. If they exceed {@link Progress#maxHeldBytes}, none are kept for that peer.
      */
-    Optional<LogIndex> heldFrom() {
+    Optional<LogIndex> heldFrom(long now) {
         return peers.values().stream()
-                .filter(peer -> peer.holdFrom != null && !core.unreachable.contains(peer.node))
-                .filter(peer -> peer.retries <= MAX_UNANSWERED)
+                .filter(peer -> peer.holdFrom != null && peer.lastAckedSend > now - MAX_SILENCE_NANOS)
                 .filter(this::isWithinHeldLimits)
                 .map(this::firstHeld)
                 .min(LogIndex::compareTo);

@@ -165,7 +165,7 @@ public final class ReplicaCore {
         } else if (input instanceof Input.SnapshotReady ready) {
             snapshotReady(ready, step, nowNanos);
         } else if (input instanceof Input.StoreFlushed flushed) {
-            storeFlushed(flushed, step);
+            storeFlushed(flushed, step, nowNanos);
         }
         persisting = !step.events().isEmpty();
         return step;
@@ -874,7 +874,7 @@ public final class ReplicaCore {
     }
 
     /** Takes a checkpoint if the store has more on disk than at the last one, or if fewer entries must be kept. */
-    private void storeFlushed(Input.StoreFlushed flushed, Step step) {
+    private void storeFlushed(Input.StoreFlushed flushed, Step step, long now) {
         var log = durable.log();
         var index = flushed.index();
         boolean isNew = index.isAfter(durable.checkpoint());
@@ -883,7 +883,7 @@ public final class ReplicaCore {
         if (!isApplied || !isNew && !mayHoldEntries) {
             return;
         }
-        var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom();
+        var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom(now);
         mayHoldEntries = held.isPresent();
         var usual = log.keepFrom(index, config.keepBytes());
         var keepFrom = LogIndex.min(held.orElse(usual), usual);

@@ -5,6 +5,7 @@ import io.aitta.core.kv.Applier;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -142,11 +143,10 @@ public final class NodeClock {
         allow();
     }
 
-    /** Ignores the time of a node that has left the cluster. */
-    public synchronized void forget(NodeId node) {
-        if (others.remove(node) != null && others.isEmpty()) {
-            beforeJump = null;
-        }
+    /** Ignores the times of nodes that have left the cluster. {@code members} includes this node. */
+    public synchronized void retain(Set<NodeId> members) {
+        others.keySet().retainAll(members);
+        beforeJump = members.size() > 1 ? beforeJump : null;
         allow();
     }
 

@@ -202,7 +202,7 @@ public final class PartitionRouter implements PartitionAccess {
         var node = to.get();
         var stall = stall();
         if (stall.isPresent() && (node.equals(self) || stall.get().blocksThreads())) {
-            refuse(request, Reason.NO_PRIMARY, stall.get().reason());
+            refuse(request, Reason.DISK_STALLED, stall.get().reason());
             return;
         }
         long correlation = lastCorrelation.incrementAndGet();

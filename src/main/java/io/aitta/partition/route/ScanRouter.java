@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -244,6 +245,17 @@ final class ScanRouter {
         }
 
         private Optional<NodeId> route() {
+            if (replicas.stalls().stall().isEmpty()) {
+                return usualRoute();
+            }
+            // The replica here may not know that another one is primary now.
+            Predicate<NodeId> isOther = node -> !node.equals(self) && calls.isReachable(node);
+            return hint.filter(isOther)
+                    .or(() -> placements.nodesFor(partition, isOther).findFirst())
+                    .or(this::usualRoute);
+        }
+
+        private Optional<NodeId> usualRoute() {
             var here = replicas.get(partition);
             if (!(level instanceof ReadLevel.Strong)
                     && here != null

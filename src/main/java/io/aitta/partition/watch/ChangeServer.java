@@ -94,11 +94,7 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
 
     public static Behavior<Command> create(
             NodeId self, LocalReplicas replicas, NodeCalls calls, Placements placements) {
-        return Behaviors.setup(context -> {
-            var me = context.getSelf();
-            replicas.onLost(node -> me.tell(Review.INSTANCE));
-            return new ChangeServer(context, new Wiring(self, replicas, placements, calls, Timeouts.NORMAL));
-        });
+        return create(new Wiring(self, replicas, placements, calls, Timeouts.NORMAL));
     }
 
     static Behavior<Command> create(Wiring wiring) {
@@ -108,6 +104,9 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     private ChangeServer(ActorContext<Command> context, Wiring wiring) {
         super(context);
         this.wiring = wiring;
+        var me = context.getSelf();
+        wiring.replicas().onLost(node -> me.tell(Review.INSTANCE));
+        wiring.replicas().stalls().onChange(() -> me.tell(Review.INSTANCE));
     }
 
     @Override

@@ -283,11 +283,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (source != null) {
             return;
         }
-        var others = wiring.placements()
-                .nodesFor(
-                        id,
-                        node -> !node.equals(wiring.self()) && wiring.calls().isReachable(node))
-                .toList();
+        var others = otherHolders();
         var own = wiring.replicas().get(id);
         if (mayRead(own) && (others.isEmpty() || hasCaughtUp(own))) {
             readOwn(own);
@@ -301,12 +297,25 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         return own != null && System.nanoTime() - ignoreOwnUntilNanos >= 0;
     }
 
+    /** The other nodes with a replica that can be reached. */
+    private List<NodeId> otherHolders() {
+        return wiring.placements()
+                .nodesFor(
+                        id,
+                        node -> !node.equals(wiring.self()) && wiring.calls().isReachable(node))
+                .toList();
+    }
+
+    private boolean isStalled() {
+        return wiring.replicas().stalls().stall().isPresent();
+    }
+
     /**
      * Whether this node's replica has all changes that were asked for. Before it has received its first copy it has none, and the
-     * changes of the copy may begin at any index.
+     * changes of the copy may begin at any index. While its disk hangs, it gets no new ones.
      */
     private boolean hasCaughtUp(LocalReplica own) {
-        return own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
+        return !isStalled() && own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
     }
 
     private void readOwn(LocalReplica own) {
@@ -429,7 +438,9 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     private void reviewOwn(LocalChanges own) {
-        if (laggingSinceNanos != 0) {
+        if (isStalled() && !otherHolders().isEmpty()) {
+            dropSource("this node's disk hangs");
+        } else if (laggingSinceNanos != 0) {
             boolean lags = waiters.furthest() > own.applied();
             if (!lags) {
                 laggingSinceNanos = 0;

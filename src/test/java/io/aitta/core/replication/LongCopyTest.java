@@ -54,6 +54,15 @@ class LongCopyTest {
         }
     }
 
+    @Test
+    void entriesAreKeptWhileTheReplicaCannotBeReachedForAMoment() {
+        var copied = primary.status().commitIndex();
+        primary.tell(new Input.PeerUnreachable(C));
+        write(GIB / 2);
+        primary.tell(new Input.PeerReachable(C));
+        assertThat(catchesUpFrom(copied)).isTrue();
+    }
+
     /** The node of such a replica can be reached, but its binlog has failed. */
     @Test
     void nothingIsKeptForAReplicaThatDoesNotAnswer() {

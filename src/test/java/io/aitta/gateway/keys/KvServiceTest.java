@@ -192,7 +192,8 @@ class KvServiceTest {
                 CompletableFuture.completedFuture(new ReadAnswer.Refused(new Refusal(reason, "because")));
         Code code =
                 switch (reason) {
-                    case NO_QUORUM, NO_PRIMARY, PARTITION_NOT_FOUND, TOO_STALE, STOPPING -> Code.UNAVAILABLE;
+                    case NO_QUORUM, NO_PRIMARY, DISK_STALLED, PARTITION_NOT_FOUND, TOO_STALE, STOPPING ->
+                        Code.UNAVAILABLE;
                     case OVERLOADED, DISK_FULL -> Code.RESOURCE_EXHAUSTED;
                     case SCAN_EXPIRED -> Code.FAILED_PRECONDITION;
                     case DEADLINE_EXCEEDED -> Code.DEADLINE_EXCEEDED;

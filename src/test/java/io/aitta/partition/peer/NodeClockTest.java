@@ -5,6 +5,7 @@ import static io.aitta.partition.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.core.NodeId;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class NodeClockTest {
@@ -114,6 +115,15 @@ class NodeClockTest {
             assertThat(clock.millis()).isEqualTo(now + ERROR);
             clock.heard(N2, now);
         }
+    }
+
+    @Test
+    void theLastNodeOfAClusterGoesByItsOwnClock() {
+        clock.heard(N2, now);
+        wrongBy = DAY;
+        assertThat(clock.millis()).isEqualTo(now + ERROR);
+        clock.retain(Set.of(new NodeId("n1")));
+        assertThat(clock.millis()).isEqualTo(now + DAY);
     }
 
     @Test

@@ -14,6 +14,7 @@ import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
 import io.aitta.partition.FakePlacements;
+import io.aitta.partition.FakeReplicaStore;
 import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.NodeWatch;
@@ -57,6 +58,7 @@ class ScanBetweenNodesTest {
     static Path directory;
 
     private static final FakePlacements PLACEMENTS = new FakePlacements();
+    private static final LocalReplicas OF_ASKING = new LocalReplicas();
     private static ActorTestKit asking;
     private static ActorTestKit holding;
     private static RocksStore store;
@@ -75,7 +77,7 @@ class ScanBetweenNodesTest {
                 held, N2, PARTITION, holding.<Replica.Command>createTestProbe().getRef(), rows);
         FakeReplicas.publish(replica, Statuses.primary(N2, 0));
         router(N2, holding, held);
-        router = router(N1, asking, new LocalReplicas());
+        router = router(N1, asking, OF_ASKING);
         var seed = Cluster.get(holding.system()).selfMember().address();
         Cluster.get(holding.system()).manager().tell(new Join(seed));
         Cluster.get(asking.system()).manager().tell(new Join(seed));
@@ -116,6 +118,20 @@ class ScanBetweenNodesTest {
         assertThat(keys(page(query))).as("the last page once more").containsExactly("b{t}", "c");
         var tagged = new ScanQuery(KeySpan.ALL, utf8("t"), null, 10, 1_000, true, "", false, false);
         assertThat(keys(page(tagged))).containsExactly("b{t}");
+    }
+
+    @Test
+    void aReplicaWhoseDiskHangsIsPassedBy() {
+        set("a", "1");
+        var stale = FakeReplicas.add(OF_ASKING, N1, PARTITION, null, new FakeReplicaStore());
+        FakeReplicas.publish(stale, Statuses.primary(N1, 0, System.nanoTime()));
+        FakeReplicas.stall(OF_ASKING, true);
+        try {
+            assertThat(keys(page(query(null, 10, "")))).containsExactly("a");
+        } finally {
+            FakeReplicas.stall(OF_ASKING, false);
+            FakeReplicas.remove(OF_ASKING, stale);
+        }
     }
 
     @Test

@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.partition.FakeReplicaStore;
+import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.proto.record.v1.Change;
 import java.time.Duration;
@@ -201,6 +202,21 @@ class ChangeTailTest {
         n1.drop();
         store.set("k", "w");
         second.follow(store, 2);
+        n2.notifyProgress();
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+    }
+
+    @Test
+    void while_the_disk_here_hangs_another_node_tells_the_changes() {
+        var second = new FakeReplicaStore();
+        holdOn(n1, store);
+        holdOn(n2, second);
+        store.set("k", "v");
+        second.follow(store, 1);
+        var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        FakeReplicas.stall(n1.replicas, true);
+        second.set("k", "w");
         n2.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
     }

@@ -8,41 +8,45 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
- * Running clusters that the tests of all classes share, one test at a time. There is one for each of the last plans, because
- * starting a cluster takes longer than most tests. They end after the last test.
+ * Running clusters that tests share, one test at a time, because starting a cluster takes longer than most tests. The usual cluster
+ * of three nodes ends after the last test. Any other one ends with its test class, because even idle nodes use processor time.
  */
 final class SharedClusters implements ExtensionContext.Store.CloseableResource {
     private static final Duration PATIENCE = Duration.ofSeconds(20);
 
-    /** Maximum number of running clusters, because even idle nodes use CPU time and memory. */
-    private static final int MAX = 2;
-
-    /** In the order of their last use: the most recent one is last. */
-    private final Map<Cluster.Plan, Shared> clusters = new LinkedHashMap<>(MAX, 1, true);
+    private final Map<Cluster.Plan, Shared> clusters = new HashMap<>();
+    private final String name;
 
     private int made;
     private int tables;
 
     private record Shared(Cluster cluster, Path data) {}
 
-    static SharedClusters of(ExtensionContext context) {
-        return context.getRoot()
-                .getStore(ExtensionContext.Namespace.create(SharedClusters.class))
-                .getOrComputeIfAbsent(SharedClusters.class, type -> new SharedClusters(), SharedClusters.class);
+    private SharedClusters(String name) {
+        this.name = name;
+    }
+
+    /** The clusters among which a test finds the one with this plan. */
+    static SharedClusters of(ExtensionContext test, Cluster.Plan plan) {
+        boolean isUsual = plan.equals(Cluster.Plan.of(3));
+        var owner = isUsual ? test.getRoot() : test;
+        while (owner.getTestMethod().isPresent()) {
+            owner = owner.getParent().orElseThrow();
+        }
+        String name = isUsual ? "shared" : test.getRequiredTestClass().getSimpleName();
+        return owner.getStore(ExtensionContext.Namespace.create(SharedClusters.class))
+                .getOrComputeIfAbsent(name, SharedClusters::new, SharedClusters.class);
     }
 
     /** A running cluster. Restarts the nodes that earlier tests have killed, and removes their clients and tables. */
     Cluster take(Cluster.Plan plan) {
         var shared = clusters.get(plan);
         if (shared == null) {
-            if (clusters.size() == MAX) {
-                end(clusters.remove(clusters.keySet().iterator().next()));
-            }
             shared = create(plan);
             // Before the start, so that a cluster that fails to start is discarded too.
             clusters.put(plan, shared);
@@ -65,7 +69,7 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
     private Shared create(Cluster.Plan plan) {
         try {
             var data = Files.createTempDirectory("aitta-multijvm-");
-            var logs = Path.of("target", "multijvm", "shared-" + ++made);
+            var logs = Path.of("target", "multijvm", name + "-" + ++made);
             Stage.removeAll(logs);
             return new Shared(new Cluster(plan, data, logs), data);
         } catch (IOException e) {

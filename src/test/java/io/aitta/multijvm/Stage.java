@@ -25,6 +25,7 @@ final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutio
     private Path data;
     private Random random;
     private long begin;
+    private ExtensionContext test;
     private SharedClusters sharedClusters;
     /** The plan of the shared cluster that the test uses; null if it uses none. */
     private Cluster.Plan sharedPlan;
@@ -36,11 +37,12 @@ final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutio
     }
 
     /**
-     * A running cluster that the tests of all classes share, one test at a time, each with its own table. After a test that
+     * A running cluster that tests share, one test at a time, each with its own table. After a test that
      * fails, the next test gets a new cluster.
      */
     Cluster shared(Cluster.Plan plan) {
         sharedPlan = plan;
+        sharedClusters = SharedClusters.of(test, plan);
         try {
             return sharedClusters.take(plan);
         } catch (RuntimeException | AssertionError broken) {
@@ -70,7 +72,7 @@ final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutio
     @Override
     public void beforeEach(ExtensionContext context) throws IOException {
         begin = System.nanoTime();
-        sharedClusters = SharedClusters.of(context);
+        test = context;
         sharedPlan = null;
         name = context.getRequiredTestClass().getSimpleName() + "."
                 + context.getRequiredTestMethod().getName();

@@ -43,12 +43,11 @@ class SlowDiskTest extends LiveGroup {
         var mark = old.replicas.get(P).store().mark();
         old.store.flush();
         var untilTheEventWaits = stall(old);
-        old.await("the disk hangs", () -> old.journal.queueDepth() == 0);
         old.replicas
                 .get(P)
                 .decide(new Input.StoreFlushed(new LogIndex(mark.getAppliedIndex()), new Term(mark.getAppliedTerm())));
         old.await("the checkpoint's event waits", () -> old.journal.queueDepth() > 0);
-        try (var disk = stall(old)) {
+        try (var disk = stallLater(old, Duration.ofMinutes(2))) {
             untilTheEventWaits.close();
             write(old);
             awaitTakeOverFrom(old);
@@ -80,6 +79,9 @@ class SlowDiskTest extends LiveGroup {
                 var disk3 = stall(nodes.get(2))) {
             assertThat(write(primary).join()).isInstanceOf(WriteAnswer.Unknown.class);
             for (var node : nodes) {
+                node.await(
+                        "it knows that it hangs",
+                        () -> node.replicas.stalls().stall().isPresent());
                 node.await("it reaches nobody", () -> nodes.stream()
                         .noneMatch(other -> other != node && node.directory.isReachable(other.id)));
                 assertRefused(write(node), "the journal of node " + node.id + " has not answered for");
@@ -94,7 +96,7 @@ class SlowDiskTest extends LiveGroup {
         start(N1);
         var node = nodes.get(0);
         for (int i = 0; i < 5; i++) {
-            new StalledDisk(node.journal, ReplicaLog.persistenceId(node.id, P), Duration.ofSeconds(1));
+            stallLater(node, Duration.ofSeconds(1));
         }
         assertThat(write(node).join()).isInstanceOf(WriteAnswer.Done.class);
     }
@@ -108,6 +110,10 @@ class SlowDiskTest extends LiveGroup {
 
     private static StalledDisk stall(LiveNode node) {
         return new StalledDisk(node.journal, ReplicaLog.persistenceId(node.id, P));
+    }
+
+    private static StalledDisk stallLater(LiveNode node, Duration limit) {
+        return StalledDisk.afterWaitingWrites(node.journal, ReplicaLog.persistenceId(node.id, P), limit);
     }
 
     private static CompletableFuture<WriteAnswer> write(LiveNode node) {

@@ -430,7 +430,7 @@ final class Node implements AutoCloseable {
                     remoting.getString("advanced.tcp.outbound-client-hostname"),
                     security.nodeTls(),
                     nodes,
-                    () -> replicas.stalls().stall().isPresent()));
+                    replicas::isStalled));
         } catch (IOException failure) {
             throw BindFailures.explained(node.host(), node.replicationPort(), "--replication-port", failure);
         }

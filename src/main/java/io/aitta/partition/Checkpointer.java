@@ -27,7 +27,7 @@ public final class Checkpointer {
     private final LocalReplicas replicas;
     private final Duration interval;
     private final long maxBytes;
-    /** What the replicas had applied at the last flush. */
+    /** The last entry that each replica had applied when the last flush began. */
     private Map<LocalReplica, Input.StoreFlushed> flushed = Map.of();
 
     private long dueAtNanos;

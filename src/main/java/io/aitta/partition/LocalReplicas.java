@@ -56,7 +56,12 @@ public final class LocalReplicas {
         return disks;
     }
 
-    /** Tells whether a disk of this node hangs. */
+    /** Whether a disk of this node hangs. */
+    public boolean isStalled() {
+        return stalls.stall().isPresent();
+    }
+
+    /** The detector of disks that hang. */
     public StallDetector stalls() {
         return stalls;
     }

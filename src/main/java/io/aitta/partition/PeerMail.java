@@ -54,7 +54,7 @@ public final class PeerMail {
      * disk hangs, the message is dropped: it would renew a primary's lease, and keep the others from electing a new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
-        if (replicas.stalls().stall().isPresent()) {
+        if (replicas.isStalled()) {
             return;
         }
         outbox.computeIfAbsent(to, node -> new ArrayList<>()).add(new Letter(partition, message));

@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Notices when this node's replicas wait for a disk that does not answer. Other nodes then count it as unreachable, and
- * elect new primaries. Its own replicas send no messages and get no requests. Nothing is stopped: when the disk answers, they go on.
+ * elect new primaries. Its own replicas send no messages and get no requests. Nothing is stopped: when the disk answers, they
+ * go on.
  *
  * <p>A stall is one group of writes to the journal, or one call to the store, that takes too long. The time that work waits
  * behind other work does not count.

@@ -92,7 +92,7 @@ public final class SimulatedDisk {
         hangsUntilNanos = time.nanos() + nanos;
     }
 
-    /** As {@link Journal#unansweredNanos}. */
+    /** Returns for how long the disk has worked on its present write, in nanoseconds; 0 if it is idle. */
     public long unansweredNanos() {
         return underWay.isEmpty() ? 0 : time.nanos() - progressNanos;
     }

@@ -18,6 +18,8 @@ class HangingDiskIT {
     /** Deadline of each operation, with all its retries. A write on slow disks takes seconds. */
     private static final Duration DEADLINE = Duration.ofSeconds(10);
 
+    private static final Duration TAKE_OVER = Duration.ofSeconds(5);
+
     @RegisterExtension
     final Stage stage = new Stage();
 
@@ -31,10 +33,10 @@ class HangingDiskIT {
             cluster.start();
             var all = List.of(disk1, disk2, disk3);
             try (var load = Load.on(cluster, "default", stage.random(), DEADLINE)) {
-                for (var disks : List.of(List.of(disk1), all)) {
-                    clientsAreServedWhileSlow(disks, 2, Duration.ofMillis(50), load);
-                    clientsAreServedWhileSlow(disks, 4, Duration.ofSeconds(1), load);
-                }
+                clientsAreServedWhileSlow(List.of(disk1), 2, Duration.ofMillis(50), load);
+                clientsAreServedWhileSlow(List.of(disk1), 4, Duration.ofSeconds(1), load);
+                clientsAreServedWhileSlow(all, 2, Duration.ofMillis(50), load);
+                clientsAreServedWhileSlow(all, 8, Duration.ofSeconds(1), load);
                 othersTakeOverFrom(disk1, cluster);
                 load.goesOn();
                 writesAreRefusedWhileAllHang(all, cluster);
@@ -64,9 +66,12 @@ class HangingDiskIT {
         assertThat(cluster.primariesOn(cluster.node(1))).isPositive();
         long begin = System.nanoTime();
         disk.hangFor(10);
-        Await.until("others are primary of all partitions", Duration.ofSeconds(5), () -> IntStream.range(0, 32)
+        Await.until("others are primary of all partitions", TAKE_OVER, () -> IntStream.range(0, 32)
                 .allMatch(i -> failureOfWrite(table, "key " + i).isEmpty()));
-        stage.say("a disk hangs; all can be written after %d ms", (System.nanoTime() - begin) / 1_000_000);
+        var took = Duration.ofNanos(System.nanoTime() - begin);
+        stage.say("a disk hangs; all can be written after %d ms", took.toMillis());
+        // Await accepts an attempt that succeeds after its limit.
+        assertThat(took).isLessThan(TAKE_OVER);
         assertThat(disk.answers()).isFalse();
         disk.awaitAnswers();
         cluster.awaitWhole();

@@ -26,8 +26,7 @@ import java.util.stream.Stream;
  * fail. But what was acknowledged must be there afterwards, and what is beyond a limit must never be written.
  */
 final class HeavyClient {
-    static final String TABLE = "heavy";
-
+    private static final String TABLE = "heavy";
     private static final int MAX_VALUE = 512 << 10;
     private static final int MAX_KEYS = 10_000;
     private static final Duration DEADLINE = Duration.ofSeconds(15);

@@ -19,6 +19,7 @@ class LagIT {
     /** More than a binlog keeps, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
     private static final long TOO_MUCH = Long.getLong("aitta.lag.megabytes", 60);
 
+    private static final String ALL_EQUAL = " equal, 0 different, 0 not compared";
     private static final int LARGEST_VALUE = 512 << 10;
     private static final int LARGEST_REQUEST = 4 << 20;
 
@@ -41,6 +42,7 @@ class LagIT {
             load.verify();
             stage.say(load.summary());
         }
+        assertThat(compareReplicas(cluster)).contains(ALL_EQUAL);
     }
 
     /** Returns how many full copies a node has needed to catch up. */
@@ -54,7 +56,8 @@ class LagIT {
         var healthy = shell(cluster).run("wait-healthy", "--timeout", "120s");
         assertThat(healthy.status()).as(healthy.err()).isZero();
         // A few large entries do not count as lag.
-        Await.until("all replicas are equal", Duration.ofSeconds(60), () -> areReplicasEqual(cluster));
+        Await.until("all replicas are equal", Duration.ofSeconds(60), () -> compareReplicas(cluster)
+                .contains(ALL_EQUAL));
         stage.say("%s has caught up on %d MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
         load.goesOn();
         return away.get("/metrics")
@@ -67,9 +70,9 @@ class LagIT {
                 .orElseThrow();
     }
 
-    private static boolean areReplicasEqual(Cluster cluster) {
+    private static String compareReplicas(Cluster cluster) {
         var compared = shell(cluster).run("check", "--deep");
-        return (compared.out() + compared.err()).contains(" equal, 0 different, 0 not compared");
+        return compared.out() + compared.err();
     }
 
     private static Shell shell(Cluster cluster) {

@@ -60,7 +60,8 @@ class SizeIT {
         var cluster = stage.cluster(Cluster.Plan.of(3)
                 .withHeap("144m")
                 .with(
-                        // There is no checkpoint, so the nodes must replay more than fits into their heaps.
+                        // Only the amount of data causes checkpoints. Without them, a replay would not fit into the
+                        // heap.
                         "aitta.store.checkpoint-interval=1 h",
                         "aitta.store.block-cache=16 MiB",
                         "aitta.store.write-buffer=16 MiB",

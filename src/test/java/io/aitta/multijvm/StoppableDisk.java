@@ -39,15 +39,9 @@ final class StoppableDisk implements AutoCloseable {
         return new StoppableDisk(path, image);
     }
 
-    /** Stops answering writes for this many seconds, or until {@link #goOn}. Returns at once. */
+    /** Stops answering writes for this many seconds. Returns at once. */
     void hangFor(int seconds) throws IOException {
-        begin("fsfreeze -f \"$0\"; timeout " + seconds + " cat; fsfreeze -u \"$0\"");
-    }
-
-    /** Lets a disk that hangs answer again. */
-    void goOn() throws IOException {
-        // The script waits for the end of its input.
-        trouble.getOutputStream().close();
+        begin("fsfreeze -f \"$0\"; sleep " + seconds + "; fsfreeze -u \"$0\"");
     }
 
     /** Makes writes wait for up to {@code delay} each, for about this many seconds. Returns at once. */

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Random faults follow each other before the cluster has recovered from the last one, while replicas keep moving. Each fault meets requests at
- * and beyond the limits. These are more than a binlog keeps, so replicas that miss them need full copies.
+ * Random faults follow each other before the cluster has recovered from the last one, while replicas keep moving. Each fault
+ * meets requests at and beyond the limits. These are more than a binlog keeps, so replicas that miss them need full copies.
  */
 class StormIT {
     /** Longer: {@code mvn verify -Dit.test=StormIT -Daitta.storm.seconds=600}. */

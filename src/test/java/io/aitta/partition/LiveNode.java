@@ -6,6 +6,7 @@ import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.Sizes;
 import io.aitta.core.kv.Operations;
+import io.aitta.core.kv.Value;
 import io.aitta.core.replication.ReplicationConfig;
 import io.aitta.core.replication.Status;
 import io.aitta.journal.Journal;
@@ -148,9 +149,7 @@ public final class LiveNode implements AutoCloseable {
 
     private PeerConnections openPeers() {
         try {
-            return new PeerConnections(id, "127.0.0.1", 0, "", Optional.empty(), directory, () -> replicas.stalls()
-                    .stall()
-                    .isPresent());
+            return new PeerConnections(id, "127.0.0.1", 0, "", Optional.empty(), directory, replicas::isStalled);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -174,7 +173,10 @@ public final class LiveNode implements AutoCloseable {
     }
 
     public void write(PartitionId partition, String key, byte[] value) {
-        var operation = Operations.set(ByteString.copyFromUtf8(key), ByteString.copyFrom(value), null);
+        write(partition, Operations.set(ByteString.copyFromUtf8(key), ByteString.copyFrom(value), null));
+    }
+
+    void write(PartitionId partition, byte[] operation) {
         var answer = router.write(partition, operation, Acknowledgement.QUORUM, deadline())
                 .toCompletableFuture()
                 .orTimeout(30, TimeUnit.SECONDS)
@@ -189,13 +191,17 @@ public final class LiveNode implements AutoCloseable {
     }
 
     public byte[] read(PartitionId partition, String key, ReadLevel level) {
+        return value(partition, key, level).map(Value::bytes).orElse(null);
+    }
+
+    Optional<Value> value(PartitionId partition, String key, ReadLevel level) {
         var answer = router.read(
                         partition, List.of(key.getBytes(java.nio.charset.StandardCharsets.UTF_8)), level, deadline())
                 .toCompletableFuture()
                 .orTimeout(30, TimeUnit.SECONDS)
                 .join();
         if (answer instanceof ReadAnswer.Values values) {
-            return values.values().get(0).map(value -> value.bytes()).orElse(null);
+            return values.values().get(0);
         }
         throw new AssertionError(answer);
     }

@@ -205,8 +205,8 @@ final class ShellWorld implements AutoCloseable {
             }
         } else {
             silentSince.remove(link);
-            var stall = other.process().orElseThrow().replicas.stalls().stall();
-            node.process().orElseThrow().directory.found(other.id, stall.isEmpty());
+            boolean isStalled = other.process().orElseThrow().replicas.isStalled();
+            node.process().orElseThrow().directory.found(other.id, !isStalled);
         }
     }
 

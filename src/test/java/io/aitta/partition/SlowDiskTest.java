@@ -79,9 +79,7 @@ class SlowDiskTest extends LiveGroup {
                 var disk3 = stall(nodes.get(2))) {
             assertThat(write(primary).join()).isInstanceOf(WriteAnswer.Unknown.class);
             for (var node : nodes) {
-                node.await(
-                        "it knows that it hangs",
-                        () -> node.replicas.stalls().stall().isPresent());
+                node.await("it knows that it hangs", node.replicas::isStalled);
                 node.await("it reaches nobody", () -> nodes.stream()
                         .noneMatch(other -> other != node && node.directory.isReachable(other.id)));
                 assertRefused(write(node), "the journal of node " + node.id + " has not answered for");

@@ -7,11 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.core.kv.Operations;
-import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
-import io.aitta.partition.PartitionAccess.WriteAnswer;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Timeout;
@@ -30,7 +26,7 @@ class WrongClockTest extends LiveGroup {
         start(N1, N2, N3);
         var primary = primary().orElseThrow();
         long begin = System.currentTimeMillis();
-        write(primary, setForAnHour("before"));
+        primary.write(P, setForAnHour("before"));
         nodes.forEach(node -> node.await("it has the key", () -> node.read(P, "before", ReadLevel.EVENTUAL) != null));
         if (isOneDown) {
             var down = otherThan(primary);
@@ -42,14 +38,16 @@ class WrongClockTest extends LiveGroup {
         primary.clockErrorMillis = TimeUnit.DAYS.toMillis(days);
         assertThat(primary.read(P, "before", ReadLevel.EVENTUAL)).isNotNull();
         assertThat(primary.read(P, "before", ReadLevel.STRONG)).isNotNull();
-        write(primary, setForAnHour("during"));
-        write(primary, Operations.removeExpired(100));
+        primary.write(P, setForAnHour("during"));
+        primary.write(P, Operations.removeExpired(100));
         primary.clockErrorMillis = 0;
-        write(primary, setForAnHour("after"));
+        primary.write(P, setForAnHour("after"));
 
         long end = System.currentTimeMillis();
         for (var key : List.of("before", "during", "after")) {
-            assertThat(expiryOf(key, primary))
+            var value = primary.value(P, key, ReadLevel.STRONG);
+            assertThat(value).as(key).isPresent();
+            assertThat(value.get().expiresAtMillis())
                     .as(key)
                     .isBetween(begin + HOUR - ALLOWED_ERROR, end + HOUR + ALLOWED_ERROR);
         }
@@ -57,23 +55,5 @@ class WrongClockTest extends LiveGroup {
 
     private static byte[] setForAnHour(String key) {
         return Operations.set(ByteString.copyFromUtf8(key), ByteString.copyFromUtf8("value"), HOUR, null);
-    }
-
-    private static void write(LiveNode node, byte[] operation) {
-        var answer = node.router.write(P, operation, Acknowledgement.QUORUM, deadline());
-        assertThat(answer.toCompletableFuture().join()).isInstanceOf(WriteAnswer.Done.class);
-    }
-
-    private static long expiryOf(String key, LiveNode node) {
-        var answer = node.router.read(P, List.of(key.getBytes(StandardCharsets.UTF_8)), ReadLevel.STRONG, deadline());
-        var value = ((ReadAnswer.Values) answer.toCompletableFuture().join())
-                .values()
-                .get(0);
-        assertThat(value).as(key).isPresent();
-        return value.get().expiresAtMillis();
-    }
-
-    private static long deadline() {
-        return System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
     }
 }

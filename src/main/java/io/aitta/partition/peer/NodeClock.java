@@ -33,7 +33,7 @@ public final class NodeClock {
     private static final long JUMP_MILLIS = 50;
 
     /** The maximum time to wait for the other nodes' clocks after a jump. Each node sends its time once a second. */
-    static final long PATIENCE_MILLIS = 2_000;
+    private static final long PATIENCE_MILLIS = 2_000;
 
     private final LongSupplier wallMillis;
     private final LongSupplier nanos;

@@ -271,7 +271,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     /** Whether the node can be reached, and its disk does not hang. */
     private boolean isWorking(NodeId node) {
-        return node.equals(self) ? stall().isEmpty() : calls.isReachable(node);
+        return node.equals(self) ? !replicas.isStalled() : calls.isReachable(node);
     }
 
     private Optional<Stall> stall() {

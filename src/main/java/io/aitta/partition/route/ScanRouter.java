@@ -245,7 +245,7 @@ final class ScanRouter {
         }
 
         private Optional<NodeId> route() {
-            if (replicas.stalls().stall().isEmpty()) {
+            if (!replicas.isStalled()) {
                 return usualRoute();
             }
             // The replica here may not know that another one is primary now.

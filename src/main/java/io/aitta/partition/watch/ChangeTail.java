@@ -306,16 +306,13 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
                 .toList();
     }
 
-    private boolean isStalled() {
-        return wiring.replicas().stalls().stall().isPresent();
-    }
-
     /**
      * Whether this node's replica has all changes that were asked for. Before it has received its first copy it has none, and the
      * changes of the copy may begin at any index. While its disk hangs, it gets no new ones.
      */
     private boolean hasCaughtUp(LocalReplica own) {
-        return !isStalled() && own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
+        return !wiring.replicas().isStalled()
+                && own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
     }
 
     private void readOwn(LocalReplica own) {
@@ -438,7 +435,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     private void reviewOwn(LocalChanges own) {
-        if (isStalled() && !otherHolders().isEmpty()) {
+        if (wiring.replicas().isStalled() && !otherHolders().isEmpty()) {
             dropSource("this node's disk hangs");
         } else if (laggingSinceNanos != 0) {
             boolean lags = waiters.furthest() > own.applied();

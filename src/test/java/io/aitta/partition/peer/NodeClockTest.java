@@ -86,7 +86,7 @@ class NodeClockTest {
         hearOthers();
         wrongBy = DAY;
         assertThat(clock.isSure()).isFalse();
-        now += NodeClock.PATIENCE_MILLIS;
+        now += 2_000;
         assertThat(clock.isSure()).isTrue();
         assertThat(clock.millis()).isEqualTo(now + ERROR);
     }

@@ -49,6 +49,17 @@ class ChangeTailTest {
         node.hold(P, replica);
     }
 
+    /** Holds the partition on n1 and n2, and returns a watcher on n1 that has seen the first entry. */
+    private Follower followHereWithACopyOn(FakeReplicaStore second) {
+        holdOn(n1, store);
+        holdOn(n2, second);
+        store.set("k", "v");
+        second.follow(store, 1);
+        var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        return follower;
+    }
+
     private static KeySpan key(String key) {
         return KeySpan.ofKey(ByteString.copyFromUtf8(key));
     }
@@ -192,12 +203,7 @@ class ChangeTailTest {
     @Test
     void a_replica_that_leaves_hands_its_watchers_on() {
         var second = new FakeReplicaStore();
-        holdOn(n1, store);
-        holdOn(n2, second);
-        store.set("k", "v");
-        second.follow(store, 1);
-        var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        var follower = followHereWithACopyOn(second);
         cluster.holders.remove(n1.id);
         n1.drop();
         store.set("k", "w");
@@ -209,12 +215,7 @@ class ChangeTailTest {
     @Test
     void while_the_disk_here_hangs_another_node_tells_the_changes() {
         var second = new FakeReplicaStore();
-        holdOn(n1, store);
-        holdOn(n2, second);
-        store.set("k", "v");
-        second.follow(store, 1);
-        var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        var follower = followHereWithACopyOn(second);
         FakeReplicas.stall(n1.replicas, true);
         second.set("k", "w");
         n2.notifyProgress();

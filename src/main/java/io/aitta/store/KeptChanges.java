@@ -10,9 +10,7 @@ import org.rocksdb.RocksDBException;
  * for each piece and not for each entry. Not thread-safe.
  */
 final class KeptChanges {
-    /** A piece ends with the entry with which it reaches this size. */
-    static final int PIECE_BYTES = 1 << 20;
-
+    private static final int MAX_PIECE_BYTES = 1 << 20;
     private static final int PIECES_FOUND = 16;
 
     private record Piece(long lastIndex, long bytes) {}
@@ -22,6 +20,8 @@ final class KeptChanges {
 
     private long bytes;
     private long growingBytes;
+    /** A piece ends with the entry with which it reaches this size. Up to one piece more than asked for is kept. */
+    private long pieceBytes = MAX_PIECE_BYTES;
 
     boolean isKnown() {
         return pieces != null;
@@ -57,7 +57,7 @@ final class KeptChanges {
         }
         bytes += rowBytes;
         growingBytes += rowBytes;
-        if (growingBytes >= PIECE_BYTES) {
+        if (growingBytes >= pieceBytes) {
             pieces.add(new Piece(index, growingBytes));
             growingBytes = 0;
         }
@@ -69,6 +69,7 @@ final class KeptChanges {
      * @return the index of their last entry; -1: no piece was removed
      */
     long take(long keepBytes) {
+        pieceBytes = Math.max(1, Math.min(MAX_PIECE_BYTES, keepBytes));
         long lastIndex = -1;
         while (!pieces.isEmpty() && bytes - pieces.peek().bytes >= keepBytes) {
             var oldest = pieces.remove();

@@ -142,6 +142,16 @@ class ChangesTest {
     }
 
     @Test
+    void atMostTwiceTheSettingIsKeptEvenIfItIsSmall() {
+        replica.trimChanges(50_000);
+        for (int i = 1; i <= 100; i++) {
+            apply(replica, set("a", new byte[10_000]));
+            replica.trimChanges(50_000);
+            assertThat(i - replica.changesAfter()).isBetween(Math.min(i, 5L), 10L);
+        }
+    }
+
+    @Test
     void afterARestartItIsKnownRoughlyHowMuchIsKept() {
         var random = new Random(5);
         for (int i = 1; i <= 100; i++) {

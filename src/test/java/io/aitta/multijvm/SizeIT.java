@@ -3,13 +3,13 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.math.Stats;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -84,8 +84,11 @@ class SizeIT {
 
     @Test
     void overwritingTheSameKeysDoesNotFillTheDisk() {
-        // Several times as much as RocksDB writes to one log file before it begins the next.
-        int rounds = 12;
+        // The size rises and falls in cycles: the binlog's RocksDB flushes after 32 MiB, and compacts after four
+        // flushes.
+        int roundsOfCycle = 16;
+        int roundsToFill = 4;
+        int rounds = roundsToFill + 2 * roundsOfCycle;
         int keys = 64;
         int valueBytes = 64 << 10;
         var cluster = stage.cluster(Cluster.Plan.of(3)
@@ -112,10 +115,11 @@ class SizeIT {
         stage.say(
                 "%d MiB of the same %d MiB; largest data directory, in MiB: %s",
                 (long) rounds * 2 * keys * valueBytes >> 20, (long) keys * valueBytes >> 20, curve);
-        // The size may vary, but it must not keep growing.
-        long early = Collections.max(curve.subList(rounds / 4, rounds / 2));
-        long late = Collections.max(curve.subList(3 * rounds / 4, rounds));
-        assertThat(late).isLessThanOrEqualTo(early + early / 2);
+        // If the binlog or the store kept what is overwritten, each cycle would add all that was written in it.
+        long writtenInCycle = (long) roundsOfCycle * 2 * keys * valueBytes >> 20;
+        double first = Stats.meanOf(curve.subList(roundsToFill, roundsToFill + roundsOfCycle));
+        double second = Stats.meanOf(curve.subList(roundsToFill + roundsOfCycle, rounds));
+        assertThat(second - first).as("growth in MiB; sizes: %s", curve).isLessThan(writtenInCycle / 4.0);
     }
 
     private static double secondsToStart(Cluster cluster) {

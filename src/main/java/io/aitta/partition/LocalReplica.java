@@ -130,7 +130,23 @@ public final class LocalReplica {
     }
 
     void publish(Status newStatus) {
+        boolean wasInGroup = isInGroup(status);
         status = newStatus;
+        if (wasInGroup && !isInGroup(newStatus)) {
+            notifyProgress();
+        }
+    }
+
+    /**
+     * Whether this replica gets the entries that its group commits. Otherwise it cannot tell whether there are any. It does not
+     * while it is cut off, or while its binlog is not open or its disk hangs.
+     */
+    public boolean getsNewEntries() {
+        return isInGroup(status) && stalls.stall().isEmpty();
+    }
+
+    private static boolean isInGroup(Status now) {
+        return now != null && now.primary().isPresent() && now.quorumReachable();
     }
 
     /** Whether a replica with this status may answer strong reads. */
@@ -148,7 +164,7 @@ public final class LocalReplica {
         return clock.millis();
     }
 
-    /** These listeners are called on the replica's thread when entries were applied, and when the replica ends. */
+    /** These listeners are called on the replica's thread when entries were applied, and when the replica loses its group or ends. */
     public List<Runnable> progressListeners() {
         return progressListeners;
     }

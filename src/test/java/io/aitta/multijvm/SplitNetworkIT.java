@@ -6,6 +6,7 @@ import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.WatchRequest;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.time.Duration;
@@ -23,6 +24,9 @@ class SplitNetworkIT {
     /** After this time, one of two nodes that cannot reach each other has been declared dead and tries to join again. */
     private static final Duration LONG_ENOUGH = Duration.ofSeconds(10);
 
+    /** A node ends a watch 10 s after it has noticed that it is cut off. */
+    private static final Duration WATCH_LIMIT = Duration.ofSeconds(60);
+
     private static final Duration BEGIN_LIMIT = Duration.ofSeconds(30);
     private static final Duration QUICKLY = Duration.ofMillis(500);
     /** Enough keys to use every partition of the table. */
@@ -38,6 +42,10 @@ class SplitNetworkIT {
         try (var load = Load.on(cluster, table, stage.random())) {
             var lonely = cluster.withMostPrimaries();
             var stale = StaleReader.of(lonely, cluster, table, stage.random());
+            var watch = KvGrpc.newBlockingStub(lonely.channel())
+                    .withDeadlineAfter(WATCH_LIMIT.toSeconds(), TimeUnit.SECONDS)
+                    .watch(WatchRequest.newBuilder().setTable("default").build());
+            assertThat(watch.next().getToken()).isNotEmpty();
             stage.say("isolates %s", lonely);
             cluster.isolate(lonely);
             load.goesOn();
@@ -48,6 +56,9 @@ class SplitNetworkIT {
             Await.until(() -> lonely + " refuses all quickly", NOTICE_LIMIT, () -> refusesAllQuickly(lonely));
             answersEventualReads(lonely);
             stage.say("%s refuses writes and strong reads, and answers EVENTUAL ones", lonely);
+            assertThat(isUnavailable(() -> watch.forEachRemaining(answer -> {})))
+                    .as("the watch, which gets no more changes, is ended")
+                    .isTrue();
 
             cluster.heal();
             cluster.awaitWhole();

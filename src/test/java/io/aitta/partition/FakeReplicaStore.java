@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.ReplicaMark;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.store.ReplicaStore;
+import io.aitta.store.StoreException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,7 +22,9 @@ public final class FakeReplicaStore implements ReplicaStore {
     private final TreeMap<Long, StoredChanges> entries = new TreeMap<>();
     private long applied;
     private long keptAfter;
+    private long damagedTo;
     private int reads;
+    private int failedReads;
 
     public synchronized long set(String key, String value) {
         return apply(Change.newBuilder()
@@ -59,6 +62,15 @@ public final class FakeReplicaStore implements ReplicaStore {
         keptAfter = index;
     }
 
+    /** From now on, the changes up to this index cannot be read. */
+    public synchronized void damageUpTo(long index) {
+        damagedTo = index;
+    }
+
+    public synchronized int failedReads() {
+        return failedReads;
+    }
+
     public synchronized int reads() {
         return reads;
     }
@@ -73,6 +85,10 @@ public final class FakeReplicaStore implements ReplicaStore {
         reads++;
         if (afterIndex < keptAfter) {
             return Optional.empty();
+        }
+        if (afterIndex < damagedTo) {
+            failedReads++;
+            throw new StoreException("a block is damaged, as the test wants it");
         }
         var found = new ArrayList<Changed>();
         long bytes = 0;

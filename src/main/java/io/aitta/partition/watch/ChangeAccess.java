@@ -28,7 +28,10 @@ public interface ChangeAccess {
          */
         record Kept(long oldestAfter, long index) implements Answer {}
 
-        /** PARTITION_NOT_FOUND, or NO_QUORUM if no node with the partition has answered for a while. */
+        /**
+         * PARTITION_NOT_FOUND; NO_QUORUM if, for a while, no replica could be reached that gets new entries; NO_PRIMARY if the only
+         * replica cannot read the changes.
+         */
         record Refused(PartitionAccess.Refusal refusal) implements Answer {}
     }
 

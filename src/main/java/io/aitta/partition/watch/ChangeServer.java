@@ -23,8 +23,8 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
  * Answers questions about changes, from this node and from other nodes. It forwards each question to the {@link ChangeTail} of
- * the partition. There is one tail for each partition that anybody on this node asks about. Runs on the dispatcher of the
- * replicas, because the tails read the store.
+ * the partition. There is one tail for each partition that anybody on this node asks about. Runs on the dispatcher for
+ * bulk work, because the tails read the store.
  */
 public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
@@ -68,7 +68,7 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
      * @param tick interval between checks for stuck questions
      * @param lag how long this node's replica may lag behind a question before another replica is asked
      * @param silence time after which an unanswered question to another node is repeated; the same on all nodes
-     * @param giveUp time without any answering replica after which questions are refused
+     * @param giveUp time without a replica that answers and gets new entries, after which questions are refused
      * @param idle time without questions after which a tail is stopped
      */
     record Timeouts(Duration tick, Duration lag, Duration silence, Duration giveUp, Duration idle) {
@@ -159,20 +159,20 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
         var replica = wiring.replicas().get(pull.partition());
         if (replica == null) {
             refuse(pull, "there is no replica of " + pull.partition() + " here");
-        } else if (pull.after() > replica.appliedIndex()) {
-            refuse(pull, "this replica has not yet applied log entry " + pull.after());
+        } else if (replica.appliedIndex() < Math.max(1, pull.after())) {
+            refuse(pull, "this replica has applied the log only up to " + replica.appliedIndex());
+        } else if (!pull.waiting() || replica.appliedIndex() > pull.after()) {
+            // A read that hangs must not stop the questions about all partitions.
+            getContext().getExecutionContext().execute(() -> pull.replyTo()
+                    .tell(LocalChanges.read(replica, pull.after(), pull.span(), pull.maxBytes())));
+        } else if (!replica.getsNewEntries()) {
+            refuse(pull, "this replica gets no new entries");
         } else {
             var question = new ChangeQuestion(pull.after(), pull.span(), pull.maxBytes(), true, pull.replyTo()::tell);
-            var tail = child(pull.partition());
-            if (pull.waiting()) {
-                tail.tell(new ChangeTail.Ask(question));
-                // By then, the other node no longer waits for the answer, and has asked again.
-                var system = getContext().getSystem();
-                system.scheduler()
-                        .scheduleOnce(wiring.timeouts().silence(), question::withdraw, system.executionContext());
-            } else {
-                tail.tell(new ChangeTail.Look(question));
-            }
+            child(pull.partition()).tell(new ChangeTail.Ask(question));
+            // By then, the other node no longer waits for the answer, and has asked again.
+            var system = getContext().getSystem();
+            system.scheduler().scheduleOnce(wiring.timeouts().silence(), question::withdraw, system.executionContext());
         }
         return this;
     }

@@ -9,9 +9,13 @@ interface ChangeSource {
     /** The node with the replica. */
     NodeId node();
 
+    /** Whether new changes would come from this source, as far as is known here. */
+    boolean isLive();
+
     /**
      * Reads the changes that exist now, without waiting for more. Answered by {@link ChangeAccess.Answer.Changed}, possibly
-     * without entries, or {@link ChangeAccess.Answer.Kept} if the changes are no longer kept.
+     * without entries, or {@link ChangeAccess.Answer.Kept} if the changes are no longer kept. If this node's own
+     * store fails, the answer is {@link ChangeAccess.Answer.Refused}.
      *
      * @param after the log index after which to read; {@link ChangeQuestion#INDEX_ONLY}: read no changes, and answer with the
      *     replica's current index, in {@link ChangeAccess.Answer.Kept}

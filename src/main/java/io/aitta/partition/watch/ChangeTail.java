@@ -6,7 +6,6 @@ import io.aitta.core.kv.KeySpan;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Reason;
-import io.aitta.store.StoreException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -25,7 +24,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * have reached the end of the log wait in {@link ChangeWaiters}, and new changes are read once for all of them.
  *
  * <p>It reads from this node's replica if there is one, otherwise from a replica on another node. If that replica is lost, lags
- * behind a question or does not answer, the tail continues with another replica at the same index. A timer runs only while a
+ * behind a question, gets no new entries or does not answer, the tail continues with another replica at the same index. If there
+ * is none for a while, it refuses the questions, so that the watchers can go to another node. A timer runs only while a
  * question may be stuck. It never runs for a replica of this node that keeps up.
  */
 final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
@@ -37,14 +37,11 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     /** A question that may wait for changes. */
     record Ask(ChangeQuestion question) implements Command {}
 
-    /** A question that is answered with the changes that exist now. */
-    record Look(ChangeQuestion question) implements Command {}
-
     record Withdrawn(ChangeQuestion question) implements Command {}
 
     /** Messages without content. */
     enum Signal implements Command {
-        /** The replica of this node has applied an entry, or was removed. */
+        /** The replica of this node has applied an entry, has lost its group, or was removed. */
         MOVED,
         /** Placement or reachability may have changed. */
         REVIEW,
@@ -70,10 +67,10 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     /** Whether {@link #waiters} have an index to start from. */
     private boolean begun;
 
-    /** The number of sources that have failed one after another. */
-    private int attempts;
-    /** The time since which no source has answered; 0 if one has. */
-    private long noSourceSinceNanos = System.nanoTime();
+    /** The number of sources that were dropped. It makes the other nodes take turns. */
+    private int dropped;
+    /** The time since which questions wait without a live source; 0 if they do not. */
+    private long stuckSinceNanos;
     /** The time since which this node's replica lags behind a question; 0 if it does not. */
     private long laggingSinceNanos;
     /** This node's replica is not used before this time. */
@@ -107,7 +104,6 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Ask.class, ask -> onAsk(ask.question()))
-                .onMessage(Look.class, look -> onLook(look.question()))
                 .onMessage(Withdrawn.class, withdrawn -> onWithdrawn(withdrawn.question()))
                 .onMessageEquals(Signal.MOVED, this::onMoved)
                 .onMessage(Arrived.class, this::onArrived)
@@ -123,25 +119,13 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     private Behavior<Command> onAsk(ChangeQuestion question) {
         asked++;
         question.waitsAt(getContext().getSelf());
-        findSource();
-        serve(question);
-        startTimerIfNeeded();
-        return this;
-    }
-
-    /** Answers a question of another node's tail. The question waits there, not here. */
-    private Behavior<Command> onLook(ChangeQuestion question) {
-        asked++;
-        if (source instanceof RemoteChanges) {
+        if (question.ownOnly && source instanceof RemoteChanges) {
             // This node's replica may have caught up since.
             reviewOther();
         }
         findSource();
-        if (!(source instanceof LocalChanges)) {
-            refuse(question, Reason.TOO_STALE, "this node has no replica that is up to date");
-        } else {
-            guarded(() -> source.look(question.after, question.span, question.maxBytes, question::answer));
-        }
+        serve(question);
+        startTimerIfNeeded();
         return this;
     }
 
@@ -197,7 +181,13 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
 
     private void lookUp(ChangeQuestion question) {
         open.add(question);
-        guarded(() -> source.look(question.after, question.span, question.maxBytes, answer -> {
+        source.look(question.after, question.span, question.maxBytes, answer -> {
+            // With a single replica, only this question is refused, because newer changes may be readable.
+            if (answer instanceof ChangeAccess.Answer.Refused && !otherHolders().isEmpty()) {
+                dropUnreadableSource();
+                serve(question);
+                return;
+            }
             open.remove(question);
             boolean nothing = answer instanceof ChangeAccess.Answer.Changed changed
                     && changed.changes().entries().isEmpty();
@@ -219,12 +209,12 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             // Other messages go first, because a long search must not delay them.
             getContext().getSelf().tell(new Ask(question));
             asked--;
-        }));
+        });
     }
 
     private void follow() {
         if (source != null && begun && waiters.size() > 0) {
-            guarded(() -> source.follow(waiters.tail()));
+            source.follow(waiters.tail());
         }
     }
 
@@ -242,7 +232,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             return onReview();
         }
         if (own.applied() > waiters.tail() && waiters.size() > 0) {
-            guarded(() -> own.look(waiters.tail(), KeySpan.ALL, READ_BYTES, this::onNews));
+            own.look(waiters.tail(), KeySpan.ALL, READ_BYTES, this::onNews);
         }
         follow();
         startTimerIfNeeded();
@@ -250,7 +240,9 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     private void onNews(ChangeAccess.Answer answer) {
-        if (answer instanceof ChangeAccess.Answer.Kept kept) {
+        if (answer instanceof ChangeAccess.Answer.Refused) {
+            dropUnreadableSource();
+        } else if (answer instanceof ChangeAccess.Answer.Kept kept) {
             // The changes after the tail are no longer kept, after a full copy or because this node was too slow. Each
             // question now looks up its changes by itself.
             waiters.beginAt(kept.index());
@@ -288,7 +280,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (mayRead(own) && (others.isEmpty() || hasCaughtUp(own))) {
             readOwn(own);
         } else if (!others.isEmpty()) {
-            readFrom(others.get(attempts % others.size()));
+            readFrom(others.get(dropped % others.size()));
         }
     }
 
@@ -307,12 +299,11 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     /**
-     * Whether this node's replica has all changes that were asked for. Before it has received its first copy it has none, and the
-     * changes of the copy may begin at any index. While its disk hangs, it gets no new ones.
+     * Whether this node's replica has all changes that were asked for, and gets new ones. Before it has received its first
+     * copy it has none, and the changes of the copy may begin at any index.
      */
     private boolean hasCaughtUp(LocalReplica own) {
-        return !wiring.replicas().isStalled()
-                && own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
+        return own.getsNewEntries() && own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
     }
 
     private void readOwn(LocalReplica own) {
@@ -337,8 +328,6 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
 
     /** Continues with a new source, which has reached {@code index}, and repeats all open questions. */
     private void goOn(long index) {
-        noSourceSinceNanos = 0;
-        attempts = 0;
         if (!begun) {
             begun = true;
             waiters.beginAt(index);
@@ -367,10 +356,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
                 }
             });
         }
-        attempts++;
-        if (noSourceSinceNanos == 0) {
-            noSourceSinceNanos = System.nanoTime();
-        }
+        dropped++;
     }
 
     private void leaveSource() {
@@ -378,18 +364,10 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         source = null;
     }
 
-    /** Reads from the store. If that fails, other nodes are asked for a while. */
-    private void guarded(Runnable read) {
-        try {
-            read.run();
-        } catch (StoreException | IllegalStateException failure) {
-            getContext().getLog().warn("Reading the changes of {} failed", id, failure);
-            ignoreOwnUntilNanos =
-                    System.nanoTime() + wiring.timeouts().silence().toNanos();
-            if (source instanceof LocalChanges) {
-                dropSource("its store failed");
-            }
-        }
+    /** Other nodes are asked for a while. */
+    private void dropUnreadableSource() {
+        ignoreOwnUntilNanos = System.nanoTime() + wiring.timeouts().silence().toNanos();
+        dropSource("its store failed");
     }
 
     // ---- stuck questions --------------------------------------------------------------------------------------------
@@ -400,7 +378,8 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
 
     /** Starts the timer while a question may be stuck. */
     private void startTimerIfNeeded() {
-        boolean sure = source instanceof LocalChanges && laggingSinceNanos == 0;
+        boolean sure =
+                source instanceof LocalChanges && source.isLive() && laggingSinceNanos == 0 && stuckSinceNanos == 0;
         if (!sure && isAsked() && !timers.isTimerActive(Signal.TICK)) {
             timers.startSingleTimer(Signal.TICK, wiring.timeouts().tick());
         }
@@ -415,28 +394,34 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         } else if (source != null) {
             reviewOther();
         }
+        refuseIfStuck();
         if (isAsked()) {
             findSource();
-        }
-        boolean isTimedOut = noSourceSinceNanos != 0
-                && System.nanoTime() - noSourceSinceNanos
-                        > wiring.timeouts().giveUp().toNanos();
-        if (isTimedOut && isAsked()) {
-            boolean exists = !wiring.placements().holdersOf(id).isEmpty();
-            refuseAll(
-                    exists ? Reason.NO_QUORUM : Reason.PARTITION_NOT_FOUND,
-                    exists
-                            ? "none of the nodes that hold " + id + " sends " + wiring.self() + " its changes"
-                            : "there is no partition " + id);
-            noSourceSinceNanos = System.nanoTime();
         }
         startTimerIfNeeded();
         return this;
     }
 
+    private void refuseIfStuck() {
+        if (!isAsked() || source != null && source.isLive()) {
+            stuckSinceNanos = 0;
+        } else if (stuckSinceNanos == 0) {
+            stuckSinceNanos = System.nanoTime();
+        } else if (System.nanoTime() - stuckSinceNanos
+                > wiring.timeouts().giveUp().toNanos()) {
+            boolean exists = !wiring.placements().holdersOf(id).isEmpty();
+            refuseAll(
+                    exists ? Reason.NO_QUORUM : Reason.PARTITION_NOT_FOUND,
+                    exists
+                            ? "node " + wiring.self() + " reaches no replica of " + id + " that gets new changes"
+                            : "there is no partition " + id);
+            stuckSinceNanos = 0;
+        }
+    }
+
     private void reviewOwn(LocalChanges own) {
-        if (wiring.replicas().isStalled() && !otherHolders().isEmpty()) {
-            dropSource("this node's disk hangs");
+        if (!own.isLive() && !otherHolders().isEmpty()) {
+            dropSource("this node's replica gets no new entries");
         } else if (laggingSinceNanos != 0) {
             boolean lags = waiters.furthest() > own.applied();
             if (!lags) {

@@ -4,16 +4,21 @@ import io.aitta.core.NodeId;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.partition.LocalReplica;
 import io.aitta.store.ReplicaStore;
+import io.aitta.store.StoreException;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Reads the changes of a replica of this node from the store. While nobody waits for changes, they cost the replica only one
  * check of a flag for each entry.
  */
 final class LocalChanges implements ChangeSource {
+    private static final Logger LOG = LoggerFactory.getLogger(LocalChanges.class);
+
     private final NodeId self;
     private final LocalReplica replica;
     private final Runnable listener;
@@ -44,18 +49,29 @@ final class LocalChanges implements ChangeSource {
     }
 
     @Override
-    public void look(long after, KeySpan span, int maxBytes, Consumer<ChangeAccess.Answer> then) {
-        var found = after == ChangeQuestion.INDEX_ONLY
-                ? Optional.<ReplicaStore.Changes>empty()
-                : replica.store().changes(after, span, maxBytes);
-        then.accept(
-                found.<ChangeAccess.Answer>map(ChangeAccess.Answer.Changed::new).orElseGet(this::kept));
+    public boolean isLive() {
+        return replica.getsNewEntries();
     }
 
-    private ChangeAccess.Answer kept() {
-        // This order ensures that the oldest index is never above the applied one.
-        long oldestAfter = replica.store().changesAfter();
-        return new ChangeAccess.Answer.Kept(oldestAfter, applied());
+    @Override
+    public void look(long after, KeySpan span, int maxBytes, Consumer<ChangeAccess.Answer> then) {
+        then.accept(read(replica, after, span, maxBytes));
+    }
+
+    /** Answers like {@link #look}. If the store fails, the answer is a refusal. */
+    static ChangeAccess.Answer read(LocalReplica replica, long after, KeySpan span, int maxBytes) {
+        try {
+            var found = after == ChangeQuestion.INDEX_ONLY
+                    ? Optional.<ReplicaStore.Changes>empty()
+                    : replica.store().changes(after, span, maxBytes);
+            // This order ensures that the oldest index is never above the applied one.
+            return found.<ChangeAccess.Answer>map(ChangeAccess.Answer.Changed::new)
+                    .orElseGet(
+                            () -> new ChangeAccess.Answer.Kept(replica.store().changesAfter(), replica.appliedIndex()));
+        } catch (StoreException | IllegalStateException failure) {
+            LOG.warn("Reading the changes of {} failed", replica.id(), failure);
+            return new ChangeAccess.Answer.Refused(replica.unreadable(failure));
+        }
     }
 
     @Override

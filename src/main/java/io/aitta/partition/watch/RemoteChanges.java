@@ -31,6 +31,7 @@ final class RemoteChanges implements ChangeSource {
     /** Null while no question waits. */
     private Question following;
 
+    private boolean hasAnswered;
     private boolean isClosed;
 
     /**
@@ -55,6 +56,12 @@ final class RemoteChanges implements ChangeSource {
     @Override
     public NodeId node() {
         return node;
+    }
+
+    /** A replica that gets no new entries refuses to be followed, which closes this source. */
+    @Override
+    public boolean isLive() {
+        return hasAnswered;
     }
 
     boolean isFollowing() {
@@ -114,6 +121,7 @@ final class RemoteChanges implements ChangeSource {
         } else if (answer.get() instanceof ChangeAccess.Answer.Refused refused) {
             onUnavailable.accept(refused.refusal().message());
         } else {
+            hasAnswered = true;
             if (question.waiting()) {
                 following = null;
             } else {

@@ -2,7 +2,10 @@ package io.aitta.partition.watch;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Membership;
+import io.aitta.core.replication.Status;
+import io.aitta.core.replication.Term;
 import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
@@ -73,6 +76,8 @@ final class ChangeNode {
         }
     }
 
+    static final Duration TICK = Duration.ofMillis(20);
+
     final NodeId id;
     final LocalReplicas replicas = new LocalReplicas();
     final ActorRef<ChangeServer.Command> server;
@@ -101,7 +106,7 @@ final class ChangeNode {
             }
         };
         var timeouts = new ChangeServer.Timeouts(
-                Duration.ofMillis(20), Duration.ofMillis(100), Duration.ofMillis(100), giveUp, Duration.ofMillis(500));
+                TICK, Duration.ofMillis(100), Duration.ofMillis(100), giveUp, Duration.ofMillis(500));
         var calls = new NodeCalls(id, directory, kit.system());
         server = kit.spawn(ChangeServer.create(new ChangeServer.Wiring(id, replicas, cluster, calls, timeouts)));
         access = new ChangeRouter(server);
@@ -110,7 +115,29 @@ final class ChangeNode {
     LocalReplica hold(PartitionId partition, ReplicaStore store) {
         var replica = FakeReplicas.add(replicas, id, partition, null, store);
         held.add(replica);
+        reachMajority(true);
         return replica;
+    }
+
+    /** Lets the replicas know a primary and reach a majority, or neither. */
+    void reachMajority(boolean reaches) {
+        var status = new Status(
+                Status.Role.FOLLOWER,
+                Term.ZERO,
+                Optional.of(id).filter(primary -> reaches),
+                false,
+                0,
+                reaches,
+                false,
+                LogIndex.ZERO,
+                LogIndex.ZERO,
+                Term.ZERO,
+                Membership.ofVoters(id));
+        held.forEach(replica -> FakeReplicas.publish(replica, status));
+    }
+
+    void failBinlogs() {
+        held.forEach(replica -> FakeReplicas.publish(replica, null));
     }
 
     /** Tells the node that its replicas have applied something. */

@@ -76,6 +76,13 @@ class ChangeTailTest {
         });
     }
 
+    private void awaitRefusal(Follower follower, PartitionAccess.Reason reason) {
+        await(() -> assertThat(follower.ended)
+                .isInstanceOfSatisfying(
+                        ChangeAccess.Answer.Refused.class,
+                        refused -> assertThat(refused.refusal().reason()).isEqualTo(reason)));
+    }
+
     private ChangeAccess.Answer.Kept where(ChangeNode node) throws Exception {
         var answer = new CompletableFuture<ChangeAccess.Answer>();
         node.access.where(P, answer::complete);
@@ -223,6 +230,84 @@ class ChangeTailTest {
     }
 
     @Test
+    void while_the_binlog_here_has_failed_another_node_tells_the_changes() {
+        var second = new FakeReplicaStore();
+        var follower = followHereWithACopyOn(second);
+        n1.failBinlogs();
+        second.set("k", "w");
+        n2.notifyProgress();
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+    }
+
+    @Test
+    void replicas_of_other_nodes_that_get_no_new_entries_are_passed_by() {
+        var n4 = new ChangeNode("n4", cluster, KIT);
+        var third = new FakeReplicaStore();
+        store.set("k", "v");
+        third.follow(store, 1);
+        holdOn(n1, store);
+        holdOn(n2, store);
+        holdOn(n3, third);
+        var follower = new Follower(n4.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        n1.failBinlogs();
+        n2.reachMajority(false);
+        third.set("k", "w");
+        n3.notifyProgress();
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+    }
+
+    @Test
+    void a_replica_that_has_caught_up_again_serves_other_nodes() throws Exception {
+        var second = new FakeReplicaStore();
+        holdOn(n1, store);
+        holdOn(n2, second);
+        second.set("k", "v");
+        // Makes n1 read from n2. Nobody waits there afterwards, so no timer brings it back.
+        assertThat(where(n1).index()).isEqualTo(1);
+        Thread.sleep(5 * ChangeNode.TICK.toMillis());
+        store.follow(second, 1);
+        var asker = KIT.<ChangeAccess.Answer>createTestProbe();
+        await(() -> {
+            n1.server.tell(
+                    new ChangeServer.Pull(P, store.mark().getAppliedIndex(), KeySpan.ALL, 200, true, asker.getRef()));
+            asker.expectNoMessage(ChangeNode.TICK);
+            store.set("k", "w");
+            n1.notifyProgress();
+            asker.expectMessageClass(ChangeAccess.Answer.Changed.class);
+        });
+    }
+
+    @Test
+    void a_node_that_is_cut_off_ends_its_watches() {
+        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
+        holdOn(hasty, store);
+        holdOn(n2, new FakeReplicaStore());
+        store.set("k", "v");
+        var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        cluster.unreachable.add(n2.id);
+        hasty.reachMajority(false);
+        awaitRefusal(follower, PartitionAccess.Reason.NO_QUORUM);
+    }
+
+    /** Otherwise a watch of a table could not even begin while one of its partitions has no majority. */
+    @Test
+    void without_a_majority_the_changes_that_exist_are_told_before_the_watch_ends() throws Exception {
+        store.set("k", "v");
+        store.set("k", "w");
+        for (var node : List.of(n1, n2)) {
+            holdOn(node, store);
+            node.reachMajority(false);
+        }
+        assertThat(where(n1).index()).isEqualTo(2);
+        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(3));
+        var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
+        awaitRefusal(follower, PartitionAccess.Reason.NO_QUORUM);
+        assertThat(follower.indexes()).isEqualTo(upTo(2));
+    }
+
+    @Test
     void a_watcher_that_pauses_while_the_replica_leaves_goes_on_with_another() {
         var second = new FakeReplicaStore();
         holdOn(n1, store);
@@ -309,12 +394,8 @@ class ChangeTailTest {
         cluster.gone = true;
         n1.drop();
         n2.server.tell(ChangeServer.Review.INSTANCE);
-        for (var follower : List.of(here, there)) {
-            await(() -> assertThat(follower.ended)
-                    .isInstanceOfSatisfying(ChangeAccess.Answer.Refused.class, refused -> assertThat(
-                                    refused.refusal().reason())
-                            .isEqualTo(PartitionAccess.Reason.PARTITION_NOT_FOUND)));
-        }
+        awaitRefusal(here, PartitionAccess.Reason.PARTITION_NOT_FOUND);
+        awaitRefusal(there, PartitionAccess.Reason.PARTITION_NOT_FOUND);
     }
 
     @Test
@@ -323,10 +404,53 @@ class ChangeTailTest {
         cluster.unreachable.add(n2.id);
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
         var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
-        await(() -> assertThat(follower.ended)
-                .isInstanceOfSatisfying(
-                        ChangeAccess.Answer.Refused.class,
-                        refused -> assertThat(refused.refusal().reason()).isEqualTo(PartitionAccess.Reason.NO_QUORUM)));
+        awaitRefusal(follower, PartitionAccess.Reason.NO_QUORUM);
+    }
+
+    @Test
+    void while_the_disk_here_hangs_a_node_that_comes_back_tells_the_changes() throws Exception {
+        var second = new FakeReplicaStore();
+        var follower = followHereWithACopyOn(second);
+        cluster.unreachable.add(n2.id);
+        FakeReplicas.stall(n1.replicas, true);
+        // When this is answered, the tail has handled the stall.
+        where(n1);
+        cluster.unreachable.remove(n2.id);
+        second.set("k", "w");
+        n2.notifyProgress();
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+    }
+
+    @Test
+    void damaged_changes_of_the_only_replica_end_only_the_watch_that_needs_them() throws Exception {
+        var current = followAfterDamagedChanges();
+        var late = new Follower(n1.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(store.failedReads()).isPositive());
+        store.set("k", "w");
+        n1.notifyProgress();
+        await(() -> assertThat(current.indexes()).containsExactly(2L));
+        await(() -> assertThat(late.ended).isInstanceOf(ChangeAccess.Answer.Refused.class));
+    }
+
+    @Test
+    void another_node_that_asks_for_damaged_changes_does_not_stop_the_watchers_here() throws Exception {
+        var current = followAfterDamagedChanges();
+        var asker = KIT.<ChangeAccess.Answer>createTestProbe();
+        n1.server.tell(new ChangeServer.Pull(P, 0, KeySpan.ALL, 200, false, asker.getRef()));
+        await(() -> assertThat(store.failedReads()).isPositive());
+        store.set("k", "w");
+        n1.notifyProgress();
+        await(() -> assertThat(current.indexes()).containsExactly(2L));
+        asker.expectMessageClass(ChangeAccess.Answer.Refused.class, Duration.ofSeconds(20));
+    }
+
+    /** Returns a watcher on n1 that waits for the second entry. The changes of the first one cannot be read. */
+    private Follower followAfterDamagedChanges() throws Exception {
+        holdOn(n1, store);
+        store.damageUpTo(store.set("k", "v"));
+        var follower = new Follower(n1.access, P, 1, KeySpan.ALL);
+        where(n1);
+        return follower;
     }
 
     @Test

@@ -265,8 +265,12 @@ final class ScanRouter {
             if (hint.filter(calls::isReachable).isPresent()) {
                 return hint;
             }
+            // The replica here knows no primary while its binlog is not open.
             return here != null
-                    ? here.primary().filter(calls::isReachable).or(() -> Optional.of(self))
+                    ? here.primary()
+                            .or(() -> placements.primaryOf(partition))
+                            .filter(calls::isReachable)
+                            .or(() -> Optional.of(self))
                     : placements.nodesFor(partition, calls::isReachable).findFirst();
         }
     }

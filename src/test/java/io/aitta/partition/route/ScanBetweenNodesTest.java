@@ -135,6 +135,19 @@ class ScanBetweenNodesTest {
     }
 
     @Test
+    void aReplicaWhoseBinlogHasFailedIsPassedBy() {
+        set("a", "1");
+        var failed = FakeReplicas.add(OF_ASKING, N1, PARTITION, null, new FakeReplicaStore());
+        try {
+            assertThat(scan(query(null, 10, "")))
+                    .isInstanceOfSatisfying(ScanAnswer.Page.class, page -> assertThat(keys(page))
+                            .containsExactly("a"));
+        } finally {
+            FakeReplicas.remove(OF_ASKING, failed);
+        }
+    }
+
+    @Test
     void theLargestPageArrives() {
         var small = new ArrayList<byte[]>();
         for (int i = 0; i < LocalScans.MAX_ROWS - 1; i++) {
@@ -189,8 +202,7 @@ class ScanBetweenNodesTest {
             @Override
             public CompletionStage<ReadAnswer> read(
                     PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
-                var nobody = new Refusal(Reason.NO_PRIMARY, "the other node is not known yet");
-                return CompletableFuture.completedFuture(new ReadAnswer.Refused(nobody));
+                return CompletableFuture.completedFuture(new ReadAnswer.Values(List.of(Optional.empty()), 0));
             }
         });
     }

@@ -67,7 +67,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** The entries that the store lacks were read from the journal, so the replica can begin. */
     private record Begin(List<Binlogs.Row> rows) implements Command {}
 
-    private record ReadFailed(LogIndex from, Throwable cause) implements Command {}
+    /** @param peer the node for which the entries were read; this node if they were read to begin */
+    private record ReadFailed(NodeId peer, LogIndex from, Throwable cause) implements Command {}
 
     private record EntriesRead(Effect.ReadLog request, List<Binlogs.Row> rows) implements Command {}
 
@@ -203,7 +204,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         if (command instanceof ReadFailed failed) {
             context.getLog().warn("Reading the binlog of {} from entry {} failed", id, failed.from(), failed.cause());
-            return new Input.WakeUp();
+            return new Input.LogRead(failed.peer(), List.of());
         }
         throw new IllegalArgumentException("no input: " + command);
     }
@@ -227,14 +228,15 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (log.isResident(first) || first.isAfter(log.lastIndex())) {
             context.getSelf().tell(new Begin(List.of()));
         } else {
-            readLog(first, Long.MAX_VALUE, state, Begin::new);
+            readLog(wiring.self(), first, Long.MAX_VALUE, state, Begin::new);
         }
     }
 
-    private void readLog(LogIndex from, long maxBytes, BinlogState state, Function<List<Binlogs.Row>, Command> then) {
+    private void readLog(
+            NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<Binlogs.Row>, Command> then) {
         context.pipeToSelf(
                 wiring.binlogs().read(persistenceId().id(), state.rowOf(from), state.sequenceNumber(), maxBytes),
-                (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(from, failure));
+                (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(peer, from, failure));
     }
 
     private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> beforeBegin(
@@ -334,7 +336,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         } else if (effect instanceof Effect.Declined declined) {
             onDeclined(declined);
         } else if (effect instanceof Effect.ReadLog read) {
-            readLog(read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
+            readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
             copy.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {

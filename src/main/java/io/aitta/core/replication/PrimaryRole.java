@@ -23,6 +23,8 @@ final class PrimaryRole {
     private static final long MAX_SILENCE_NANOS = 30_000_000_000L;
     /** A peer that lacks at most this number of full messages will have them soon. */
     private static final long NEAR_MESSAGES = 4;
+    /** After this number of failed reads of the binlog for a peer, the entries count as lost. */
+    private static final int MAX_FAILED_READS = 3;
 
     private final ReplicaCore core;
     private final ReplicationConfig config;
@@ -295,6 +297,11 @@ final class PrimaryRole {
         if (peer == null || !peer.reading) {
             return;
         }
+        if (read.entries().isEmpty() && peer.next.isAfter(log.base())) {
+            readFailed(peer, step);
+            return;
+        }
+        peer.failedReads = 0;
         peer.reading = false;
         peer.retryAt = now + peer.answerTimeout(config.retransmitNanos());
         boolean fits = !read.entries().isEmpty()
@@ -303,6 +310,18 @@ final class PrimaryRole {
                 && read.entries().stream().allMatch(this::isInLog);
         if (fits) {
             send(peer, peer.next.plus(-1), List.copyOf(read.entries()), step.early(), now);
+        }
+    }
+
+    /**
+     * The read is repeated at the peer's retry time. If it keeps failing, the log forgets the entry once the store has it on disk.
+     * The peer then gets a full copy.
+     */
+    private void readFailed(Progress peer, Step step) {
+        var checkpoint = core.durable.checkpoint();
+        if (++peer.failedReads >= MAX_FAILED_READS && !peer.next.isAfter(checkpoint)) {
+            peer.failedReads = 0;
+            step.events().add(new BinlogEvent.CheckpointTaken(checkpoint, log.termAt(checkpoint), peer.next.next()));
         }
     }
 

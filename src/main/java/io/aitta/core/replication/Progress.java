@@ -32,6 +32,8 @@ final class Progress {
     int inFlight;
     /** Entries for this peer are being read from the binlog. */
     boolean reading;
+    /** The number of these reads that have failed one after another. */
+    int failedReads;
     /** The peer knows nothing of the group. It gets a full copy, even if the log reaches back far enough. */
     boolean needsCopy;
     /** The number of the copy that a peer with a restored disk has requested. It recognizes the answer by it. */

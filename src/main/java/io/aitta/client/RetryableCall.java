@@ -74,8 +74,13 @@ abstract class RetryableCall<Q, R, T> {
             this.idempotency = IdempotencyLevel.NO_SIDE_EFFECTS;
             this.ticket = null;
             this.consistency = scope.calls().effective(scope.table(), scope.consistency());
-            request.setField(fields.consistency(), consistency.level().getValueDescriptor());
-            request.setField(fields.maxStaleness(), consistency.maxStalenessMillis());
+            // setField uses reflection, which is too slow to spend on default values.
+            if (!consistency.equals(Consistency.TABLE_DEFAULT)) {
+                request.setField(fields.consistency(), consistency.level().getValueDescriptor());
+            }
+            if (consistency.maxStalenessMillis() > 0) {
+                request.setField(fields.maxStaleness(), consistency.maxStalenessMillis());
+            }
         }
     }
 

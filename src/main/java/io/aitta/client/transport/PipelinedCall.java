@@ -40,7 +40,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     /** The answer's field for a method has the response type of that method, so that the cast is safe. */
     @SuppressWarnings("unchecked")
     void answered(PipelineAnswer answer) {
-        if (answer.hasField(method.answer())) {
+        if (answer.getResponseCase().getNumber() == method.answer().getNumber()) {
             complete((R) answer.getField(method.answer()));
         } else if (answer.hasError()) {
             completeExceptionally(Failures.of(answer.getError(), changes, node, null));

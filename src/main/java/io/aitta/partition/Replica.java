@@ -273,6 +273,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private boolean leaseWanted;
     /** The status of this primary when its log failed; null once the log is back. */
     private Status resigned;
+    /** Whether the log has failed and is not back yet. */
+    private boolean hasLogFailed;
 
     private InFlight inFlight;
     private Duration restartAfter = RESTART_MIN;
@@ -446,7 +448,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var stall = local.stalls.stall();
         if (stall.isPresent()) {
             refuseAll(Reason.DISK_STALLED, stall.get().reason());
-        } else if (status != null && !(writes.isEmpty() && reads.isEmpty())) {
+        } else if (status == null) {
+            // The topology may still name this node as primary. For _meta, it can only change if writes go on.
+            (hasLogFailed ? successor() : primaryByTopology()).ifPresent(node -> forward(node, ticked));
+        } else if (!(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
         }
         local.queuedWrites = writes.count();
@@ -493,9 +498,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the primary.
      */
     private Optional<NodeId> primaryByTopology(Status status) {
-        return status.membership().contains(wiring.self())
-                ? Optional.empty()
-                : wiring.placements().primaryOf(id).filter(wiring::reaches);
+        return status.membership().contains(wiring.self()) ? Optional.empty() : primaryByTopology();
+    }
+
+    private Optional<NodeId> primaryByTopology() {
+        return wiring.placements().primaryOf(id).filter(wiring::reaches);
     }
 
     private static boolean isPrimary(Status status) {
@@ -530,6 +537,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onProgress() {
         var status = local.status();
         resigned = status.isPresent() ? null : resigned;
+        hasLogFailed &= status.isEmpty();
         status.ifPresent(this::reportIfPrimary);
         handleWaiting();
         status.ifPresent(this::noteHandOver);
@@ -635,6 +643,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         timers.startSingleTimer(Signal.RESTART_LOG, restartAfter);
         restartAfter =
                 restartAfter.multipliedBy(2).compareTo(RESTART_MAX) < 0 ? restartAfter.multipliedBy(2) : RESTART_MAX;
+        hasLogFailed = true;
+        handleWaiting();
         return this;
     }
 

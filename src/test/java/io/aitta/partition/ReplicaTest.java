@@ -33,6 +33,7 @@ import io.aitta.store.StoreFigures;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
@@ -58,6 +59,8 @@ class ReplicaTest {
     private final LocalReplicas replicas =
             new LocalReplicas(new NodeClock(System::currentTimeMillis, () -> nanos.getAsLong()));
     private final FakeStore store = new FakeStore();
+    private final FakePlacements placements = new FakePlacements();
+    private volatile Set<NodeId> reachable = Set.of();
     private final TestProbe<ReplicaLog.Command> log = KIT.createTestProbe();
     private static final ReplicaLog.Command FAIL = new ReplicaLog.Reachability(N1);
     private static final ReplicaLog.Command HANG = new ReplicaLog.Reachability(N2);
@@ -98,9 +101,14 @@ class ReplicaTest {
                 new OneReplica(store),
                 null,
                 replicas,
-                new NodeDirectory(),
+                new NodeDirectory() {
+                    @Override
+                    public boolean isReachable(NodeId node) {
+                        return reachable.contains(node);
+                    }
+                },
                 null,
-                new FakePlacements(),
+                placements,
                 (partition, node) -> passedOn.getRef()::tell,
                 new PeerMail(N1, replicas, new NodeDirectory(), (to, bundle) -> mail.getRef()
                         .tell(new Sent(to, bundle.letters()))),
@@ -374,6 +382,30 @@ class ReplicaTest {
         becomes(Statuses.secondaryOf(N2, 1));
         failLog();
         mail.expectNoMessage(Duration.ofMillis(50));
+    }
+
+    /** If this is {@code _meta}, the topology cannot name the new primary before a write has reached it. */
+    @Test
+    void aPrimaryWhoseBinlogHasFailedPassesRequestsOnWhileTheTopologyStillNamesIt() {
+        reachable = Set.of(N2, N3);
+        placements.primary = Optional.of(N1);
+        becomes(Statuses.primary(N1, 1));
+        write(1, false);
+        propose();
+        failLog();
+        assertThat(passedOn.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
+        read(ReadLevel.STRONG);
+        passedOn.expectMessageClass(Replica.Read.class);
+    }
+
+    @Test
+    void whileTheBinlogIsReplayedRequestsGoOnAsSoonAsTheTopologyNamesAnotherPrimary() {
+        reachable = Set.of(N2, N3);
+        placements.primary = Optional.of(N1);
+        write(1, false);
+        passedOn.expectNoMessage(Duration.ofMillis(60));
+        placements.primary = Optional.of(N2);
+        passedOn.expectMessageClass(Replica.Write.class);
     }
 
     /** The node may stay up for some seconds. Without this message, its peers would wait for it. */

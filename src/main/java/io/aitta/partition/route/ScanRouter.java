@@ -245,10 +245,11 @@ final class ScanRouter {
         }
 
         private Optional<NodeId> route() {
-            if (!replicas.isStalled()) {
+            var here = replicas.get(partition);
+            if (!replicas.isStalled() && (here == null || here.status().isPresent())) {
                 return usualRoute();
             }
-            // The replica here may not know that another one is primary now.
+            // The disk hangs or the binlog is not open, so the replica here may not know the primary.
             Predicate<NodeId> isOther = node -> !node.equals(self) && calls.isReachable(node);
             return hint.filter(isOther)
                     .or(() -> placements.nodesFor(partition, isOther).findFirst())
@@ -265,7 +266,6 @@ final class ScanRouter {
             if (hint.filter(calls::isReachable).isPresent()) {
                 return hint;
             }
-            // The replica here knows no primary while its binlog is not open.
             return here != null
                     ? here.primary()
                             .or(() -> placements.primaryOf(partition))

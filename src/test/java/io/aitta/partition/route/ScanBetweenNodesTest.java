@@ -49,6 +49,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Node n1 has no replica of the partition, so it scans the one on n2. The messages are those of real nodes, over loopback. */
 class ScanBetweenNodesTest {
@@ -143,6 +145,24 @@ class ScanBetweenNodesTest {
                     .isInstanceOfSatisfying(ScanAnswer.Page.class, page -> assertThat(keys(page))
                             .containsExactly("a"));
         } finally {
+            FakeReplicas.remove(OF_ASKING, failed);
+        }
+    }
+
+    /** The topology names the failed replica itself, or a node that is lost. */
+    @ParameterizedTest
+    @ValueSource(strings = {"n1", "n3"})
+    void aReplicaWhoseBinlogHasFailedIsPassedByWhileTheTopologyIsOutdated(String formerPrimary) {
+        set("a", "1");
+        var failed = FakeReplicas.add(OF_ASKING, N1, PARTITION, null, new FakeReplicaStore());
+        PLACEMENTS.primary = Optional.of(new NodeId(formerPrimary));
+        try {
+            for (var level : List.of(ReadLevel.EVENTUAL, ReadLevel.STRONG)) {
+                assertThat(join(router.scan(PARTITION, query(null, 10, ""), level, deadline())))
+                        .isInstanceOf(ScanAnswer.Page.class);
+            }
+        } finally {
+            PLACEMENTS.primary = Optional.of(N2);
             FakeReplicas.remove(OF_ASKING, failed);
         }
     }

@@ -71,6 +71,8 @@ public final class LocalReplica {
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
     /** Null while no full copy is being fetched. */
     volatile Copying copying;
+    /** Whether the primary has offered a full copy instead of entries, and nothing was applied or installed since. */
+    volatile boolean awaitsCopy;
     /** Slows down writes when the orchestrator asks for it. */
     final Throttle throttle = new Throttle();
     /** The time when the current hand-over of the primary role began, by {@link #nowNanos}; 0 if there is none. */
@@ -139,10 +141,10 @@ public final class LocalReplica {
 
     /**
      * Whether this replica gets the entries that its group commits. Otherwise it cannot tell whether there are any. It does not
-     * while it is cut off, or while its binlog is not open or its disk hangs.
+     * while it is cut off or waits for a full copy, or while its binlog is not open or its disk hangs.
      */
     public boolean getsNewEntries() {
-        return isInGroup(status) && stalls.stall().isEmpty();
+        return isInGroup(status) && !awaitsCopy && stalls.stall().isEmpty();
     }
 
     private static boolean isInGroup(Status now) {
@@ -164,7 +166,7 @@ public final class LocalReplica {
         return clock.millis();
     }
 
-    /** These listeners are called on the replica's thread when entries were applied, and when the replica loses its group or ends. */
+    /** These listeners are called on the replica's thread when entries were applied, and when it stops getting them or ends. */
     public List<Runnable> progressListeners() {
         return progressListeners;
     }

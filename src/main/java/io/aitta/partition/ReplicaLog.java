@@ -338,10 +338,13 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         } else if (effect instanceof Effect.ReadLog read) {
             readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
+            local.awaitsCopy = true;
+            local.notifyProgress();
             copy.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {
             var index = local.stalls.watch(copy::install);
             inFlight.skippedTo(index);
+            local.awaitsCopy = false;
             local.notifyProgress();
             wiring.metrics().copied();
             context.getLog().info("Replica {} took over a full copy up to {}", id, index);
@@ -376,6 +379,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             inFlight.applying(index);
             inFlight.applied(index, entry.term(), local.stalls.watch(() -> applyToStore(entry, state)));
         }
+        local.awaitsCopy = false;
         local.notifyProgress();
     }
 

@@ -3,6 +3,7 @@ package io.aitta.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.core.PartitionId;
+import io.aitta.core.kv.KeySpan;
 import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Input.Change;
 import io.aitta.core.replication.LogIndex;
@@ -10,12 +11,16 @@ import io.aitta.core.replication.Membership;
 import io.aitta.core.replication.Term;
 import io.aitta.journal.BinlogCodec;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.watch.ChangeAccess;
+import io.aitta.partition.watch.ChangeRouter;
+import io.aitta.partition.watch.ChangeServer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -119,6 +124,36 @@ class FullCopyTest {
         addLearner(PARTITIONS.get(1));
         n2.await("copied", () -> isCopied(PARTITIONS.get(1)));
         n2.await("room for another copy", limits::beginFetch);
+    }
+
+    @Test
+    void whileAReplicaWaitsForACopyAnotherNodeTellsItsWatchersTheChanges() {
+        var p = PARTITIONS.get(0);
+        addLearner(p);
+        n1.write(p, "seen", new byte[1]);
+        n2.await("copied", () -> isCopied(p) && n2.replicas.get(p).getsNewEntries());
+        // An entry that comes by the log shows that n1 keeps no more entries for the copy.
+        n1.write(p, "seen", new byte[1]);
+        n2.await("it follows", () -> isCopied(p));
+        changesOn(n1);
+        var answer = new CompletableFuture<ChangeAccess.Answer>();
+        changesOn(n2).changes(p, n2.replicas.get(p).appliedIndex(), KeySpan.ALL, 1, answer::complete);
+
+        n2.await("the only turn for a copy is taken", limits::beginFetch);
+        n1.replicas.get(p).decide(new Input.PeerUnreachable(Statuses.N2));
+        fill(p);
+        n1.replicas.get(p).decide(new Input.PeerReachable(Statuses.N2));
+        assertThat(answer).succeedsWithin(Duration.ofSeconds(20)).isInstanceOf(ChangeAccess.Answer.Changed.class);
+        assertThat(isCopied(p)).isFalse();
+
+        limits.endFetch();
+        n2.await(
+                "it gets entries again", () -> isCopied(p) && n2.replicas.get(p).getsNewEntries());
+    }
+
+    private ChangeAccess changesOn(LiveNode node) {
+        var server = ChangeServer.create(node.id, node.replicas, node.wiring.calls(), assignments);
+        return new ChangeRouter(node.kit.spawn(server, ChangeServer.NAME));
     }
 
     /** Uses up the bandwidth of the next minutes. */

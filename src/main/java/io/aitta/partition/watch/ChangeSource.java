@@ -14,7 +14,7 @@ interface ChangeSource {
 
     /**
      * Reads the changes that exist now, without waiting for more. Answered by {@link ChangeAccess.Answer.Changed}, possibly
-     * without entries, or {@link ChangeAccess.Answer.Kept} if the changes are no longer kept. If this node's own
+     * without entries, or {@link ChangeAccess.Answer.Kept} if the changes are no longer kept. If the replica's
      * store fails, the answer is {@link ChangeAccess.Answer.Refused}.
      *
      * @param after the log index after which to read; {@link ChangeQuestion#INDEX_ONLY}: read no changes, and answer with the

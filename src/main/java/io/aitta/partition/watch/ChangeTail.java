@@ -183,7 +183,8 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         open.add(question);
         source.look(question.after, question.span, question.maxBytes, answer -> {
             // With a single replica, only this question is refused, because newer changes may be readable.
-            if (answer instanceof ChangeAccess.Answer.Refused && !otherHolders().isEmpty()) {
+            if (answer instanceof ChangeAccess.Answer.Refused
+                    && otherHolders().stream().anyMatch(node -> !node.equals(source.node()))) {
                 dropUnreadableSource();
                 serve(question);
                 return;
@@ -366,7 +367,10 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
 
     /** Other nodes are asked for a while. */
     private void dropUnreadableSource() {
-        ignoreOwnUntilNanos = System.nanoTime() + wiring.timeouts().silence().toNanos();
+        if (source instanceof LocalChanges) {
+            ignoreOwnUntilNanos =
+                    System.nanoTime() + wiring.timeouts().silence().toNanos();
+        }
         dropSource("its store failed");
     }
 

@@ -3,6 +3,7 @@ package io.aitta.partition.watch;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
+import io.aitta.partition.PartitionAccess.Reason;
 import java.util.ArrayDeque;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -118,7 +119,7 @@ final class RemoteChanges implements ChangeSource {
             ask(question, attempt + 1);
         } else if (answer.isEmpty()) {
             onUnavailable.accept("no answer to " + attempt + " questions");
-        } else if (answer.get() instanceof ChangeAccess.Answer.Refused refused) {
+        } else if (answer.get() instanceof ChangeAccess.Answer.Refused refused && !concernsOnly(question, refused)) {
             onUnavailable.accept(refused.refusal().message());
         } else {
             hasAnswered = true;
@@ -130,6 +131,13 @@ final class RemoteChanges implements ChangeSource {
             question.then().accept(answer.get());
             askQueued();
         }
+    }
+
+    /** Whether only the old changes that this question needs are unreadable. Newer ones may be readable. */
+    private static boolean concernsOnly(Question question, ChangeAccess.Answer.Refused refused) {
+        return refused.refusal().reason() == Reason.NO_PRIMARY
+                && !question.waiting()
+                && question.after() != ChangeQuestion.INDEX_ONLY;
     }
 
     @Override

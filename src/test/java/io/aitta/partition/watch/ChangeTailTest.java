@@ -433,6 +433,32 @@ class ChangeTailTest {
     }
 
     @Test
+    void damaged_changes_of_the_only_replica_end_only_that_watch_on_another_node_too() {
+        holdOn(n1, store);
+        store.damageUpTo(store.set("k", "v"));
+        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(10));
+        var current = new Follower(hasty.access, P, 1, KeySpan.ALL);
+        var late = new Follower(hasty.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(late.ended).isNotNull());
+        store.set("k", "w");
+        n1.notifyProgress();
+        await(() ->
+                assertThat(current.indexes()).as("ended by %s", current.ended).containsExactly(2L));
+        awaitRefusal(late, PartitionAccess.Reason.NO_PRIMARY);
+    }
+
+    @Test
+    void changes_that_are_damaged_on_one_node_are_read_from_another() {
+        var second = new FakeReplicaStore();
+        holdOn(n1, store);
+        holdOn(n2, second);
+        store.damageUpTo(store.set("k", "v"));
+        second.follow(store, 1);
+        var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+    }
+
+    @Test
     void another_node_that_asks_for_damaged_changes_does_not_stop_the_watchers_here() throws Exception {
         var current = followAfterDamagedChanges();
         var asker = KIT.<ChangeAccess.Answer>createTestProbe();

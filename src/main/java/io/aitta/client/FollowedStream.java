@@ -103,13 +103,16 @@ final class FollowedStream<Q, R> {
 
     private synchronized void handled() {
         wanted--;
-        failures = 0;
     }
 
     private synchronized boolean lost(Connection which) {
         boolean isOurs = which == connection;
         if (isOurs) {
             connection = null;
+            // An answer does not show that the trouble is over, because a watch gets a token before it can be refused.
+            if (System.nanoTime() - which.openedNanos > TimeUnit.MILLISECONDS.toNanos(LAST_BACKOFF_MILLIS)) {
+                failures = 0;
+            }
         }
         return isOurs;
     }
@@ -126,6 +129,7 @@ final class FollowedStream<Q, R> {
 
     private final class Connection implements Transport.StreamObserver<R> {
         final Endpoint node;
+        final long openedNanos = System.nanoTime();
         ClientCall<Q, R> stream;
 
         Connection(Endpoint node) {

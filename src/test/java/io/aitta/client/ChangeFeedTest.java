@@ -102,6 +102,20 @@ class ChangeFeedTest {
     }
 
     @Test
+    void the_pauses_grow_while_every_stream_is_refused_after_its_first_token() throws Exception {
+        // The first connection is slow, and must not count.
+        watch(WatchTarget.table()).close();
+        cluster.feed().cutAfterFirstToken(7);
+        long begun = System.nanoTime();
+        try (var feed = watch(WatchTarget.table())) {
+            set("k", "v");
+            feed.take();
+            // The pauses are at least 25, 50, 100, 200, 400, 800 and 1,000 ms.
+            assertThat(Duration.ofNanos(System.nanoTime() - begun)).isGreaterThan(Duration.ofSeconds(2));
+        }
+    }
+
+    @Test
     void a_token_goes_on_after_what_was_handed_out() throws Exception {
         ByteString token;
         try (var feed = watch(WatchTarget.table())) {

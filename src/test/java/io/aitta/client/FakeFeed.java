@@ -61,6 +61,7 @@ final class FakeFeed {
     private int oldest;
     private int sent;
     private int together = 1;
+    private int cutsAfterToken;
 
     synchronized void add(ByteString key, ByteString value) {
         log.add(Event.newBuilder()
@@ -95,6 +96,10 @@ final class FakeFeed {
         });
         watchers.add(watcher);
         observer.onNext(WatchResponse.newBuilder().setToken(token(from)).build());
+        if (cutsAfterToken > 0) {
+            cutsAfterToken--;
+            cut();
+        }
         watcher.pump();
     }
 
@@ -105,6 +110,11 @@ final class FakeFeed {
             watcher.observer.onError(Status.UNAVAILABLE.withDescription("cut").asRuntimeException());
         }
         watchers.clear();
+    }
+
+    /** Ends the next streams after their first token, as a node does that cannot read the changes. */
+    synchronized void cutAfterFirstToken(int streams) {
+        cutsAfterToken = streams;
     }
 
     /** From now on, answers have this many events if there are so many. */

@@ -301,10 +301,10 @@ class ChangeTailTest {
             node.reachMajority(false);
         }
         assertThat(where(n1).index()).isEqualTo(2);
-        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(3));
-        var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
-        awaitRefusal(follower, PartitionAccess.Reason.NO_QUORUM);
-        assertThat(follower.indexes()).isEqualTo(upTo(2));
+        var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
+        awaitRefusal(new Follower(hasty.access, P, 2, KeySpan.ALL), PartitionAccess.Reason.NO_QUORUM);
     }
 
     @Test

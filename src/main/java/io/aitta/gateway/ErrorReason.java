@@ -94,7 +94,7 @@ public enum ErrorReason {
     /** No replica that can be reached is fresh enough for the read. */
     TOO_STALE(Code.UNAVAILABLE, 100),
     STOPPING(Code.UNAVAILABLE, 1_000),
-    /** A node's disk hangs. Another node may succeed. */
+    /** The disk of this node hangs, or those of voters that the majority needs. Another node may succeed. */
     DISK_STALLED(Code.UNAVAILABLE, 100),
     OVERLOADED(Code.RESOURCE_EXHAUSTED, 50),
     /** A node's disk is nearly full, and the write would add data. Deletes are accepted. */

@@ -464,7 +464,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void handleWaiting(Status status, boolean ticked) {
         boolean isPrimary = status.role() == Status.Role.PRIMARY;
         if (!status.quorumReachable() && !status.membership().voters().isEmpty()) {
-            refuseAll(Reason.NO_QUORUM, noMajorityMessage(status));
+            refuseForLackOfMajority(status);
         } else if (isPrimary && !status.transferring()) {
             if (!reads.serveAll()) {
                 renewLease();
@@ -513,14 +513,24 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return status.primary().filter(node -> !node.equals(wiring.self()));
     }
 
-    private String noMajorityMessage(Status status) {
+    private void refuseForLackOfMajority(Status status) {
         var voters = status.membership().voters();
+        var stalled = voters.stream().filter(wiring.directory()::isStalled).toList();
+        if (!stalled.isEmpty()) {
+            refuseAll(
+                    Reason.DISK_STALLED,
+                    "the disks of " + stalled + " hang, and without them " + wiring.self()
+                            + " reaches no majority of the voters " + voters + " of partition " + id);
+            return;
+        }
         var missing = voters.stream()
                 .filter(node ->
                         !node.equals(wiring.self()) && !wiring.directory().isReachable(node))
                 .toList();
-        return "of the voters " + voters + " of partition " + id + ", " + missing + " cannot be reached from "
-                + wiring.self() + ", and the others are not a majority";
+        refuseAll(
+                Reason.NO_QUORUM,
+                "of the voters " + voters + " of partition " + id + ", " + missing + " cannot be reached from "
+                        + wiring.self() + ", and the others are not a majority");
     }
 
     /**

@@ -39,7 +39,9 @@ class HangingDiskIT {
                 clientsAreServedWhileSlow(all, 8, Duration.ofSeconds(1), load);
                 othersTakeOverFrom(disk1, cluster);
                 load.goesOn();
-                writesAreRefusedWhileAllHang(all, cluster);
+                writesAreRefusedWhileHanging(List.of(disk1, disk2), cluster);
+                load.goesOn();
+                writesAreRefusedWhileHanging(all, cluster);
                 load.goesOn();
                 load.verify();
                 stage.say(load.summary());
@@ -77,7 +79,7 @@ class HangingDiskIT {
         cluster.awaitWhole();
     }
 
-    private void writesAreRefusedWhileAllHang(List<StoppableDisk> disks, Cluster cluster) throws Exception {
+    private void writesAreRefusedWhileHanging(List<StoppableDisk> disks, Cluster cluster) throws Exception {
         var table = cluster.client(Load.DEADLINE).table("default");
         for (var disk : disks) {
             disk.hangFor(10);

@@ -61,6 +61,7 @@ class ReplicaTest {
     private final FakeStore store = new FakeStore();
     private final FakePlacements placements = new FakePlacements();
     private volatile Set<NodeId> reachable = Set.of();
+    private volatile Set<NodeId> stalled = Set.of();
     private final TestProbe<ReplicaLog.Command> log = KIT.createTestProbe();
     private static final ReplicaLog.Command FAIL = new ReplicaLog.Reachability(N1);
     private static final ReplicaLog.Command HANG = new ReplicaLog.Reachability(N2);
@@ -105,6 +106,11 @@ class ReplicaTest {
                     @Override
                     public boolean isReachable(NodeId node) {
                         return reachable.contains(node);
+                    }
+
+                    @Override
+                    public boolean isStalled(NodeId node) {
+                        return stalled.contains(node);
                     }
                 },
                 null,
@@ -223,6 +229,17 @@ class ReplicaTest {
         assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.NO_QUORUM);
         read(ReadLevel.STRONG);
         assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.NO_QUORUM);
+    }
+
+    /** This node's own disk may hang too, without a write that would show it. */
+    @Test
+    void ifTheDisksOfTheOtherVotersHangTheRefusalSaysSo() {
+        stalled = Set.of(N2, N3);
+        becomes(Statuses.cutOff(1));
+        write(2, false);
+        var refused = asker.expectMessageClass(Replica.Refused.class);
+        assertThat(refused.reason()).isEqualTo(Reason.DISK_STALLED);
+        assertThat(refused.message()).contains("the disks of [n2, n3] hang");
     }
 
     @Test

@@ -41,6 +41,7 @@ public class NodeDirectory {
     private volatile Map<NodeId, Place> places = Map.of();
 
     private volatile Predicate<NodeId> connected = node -> true;
+    private volatile Predicate<NodeId> stalled = node -> false;
     private volatile Consumer<NodeId> listener = node -> {};
 
     /**
@@ -105,11 +106,18 @@ public class NodeDirectory {
         return place != null && place.reachable() && connected.test(node);
     }
 
+    /** Whether the node answers, but says that its disk hangs. It then counts as unreachable. */
+    public boolean isStalled(NodeId node) {
+        return stalled.test(node);
+    }
+
     /**
      * @param isConnected from now on, only nodes for which this is true count as reachable
+     * @param isStalled from now on, answers {@link #isStalled}
      * @param onChange called with every node that has joined, left or was started again, and may be called with others
      */
-    void connectedBy(Predicate<NodeId> isConnected, Consumer<NodeId> onChange) {
+    void connectedBy(Predicate<NodeId> isConnected, Predicate<NodeId> isStalled, Consumer<NodeId> onChange) {
+        stalled = isStalled;
         connected = isConnected;
         listener = onChange;
     }

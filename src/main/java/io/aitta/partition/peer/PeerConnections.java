@@ -123,7 +123,7 @@ public final class PeerConnections implements AutoCloseable {
             server.close();
             throw e;
         }
-        directory.connectedBy(this::isConnected, this::connect);
+        directory.connectedBy(this::isConnected, this::isOtherStalled, this::connect);
     }
 
     /** The port on which other nodes reach this one. */
@@ -156,6 +156,11 @@ public final class PeerConnections implements AutoCloseable {
         var connection = connections.get(node);
         return node.equals(self)
                 || connection != null && connection.isAnswered && !connection.isOtherStalled && heard.containsKey(node);
+    }
+
+    private boolean isOtherStalled(NodeId node) {
+        var connection = connections.get(node);
+        return connection != null && connection.isAnswered && connection.isOtherStalled;
     }
 
     /** Sends a message to a node, if it is a member of the cluster. */

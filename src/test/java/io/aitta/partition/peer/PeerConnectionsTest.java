@@ -80,7 +80,7 @@ class PeerConnectionsTest {
         }
 
         @Override
-        void connectedBy(Predicate<NodeId> isConnected, Consumer<NodeId> onChange) {
+        void connectedBy(Predicate<NodeId> isConnected, Predicate<NodeId> isStalled, Consumer<NodeId> onChange) {
             connected = isConnected;
             listener = onChange;
         }

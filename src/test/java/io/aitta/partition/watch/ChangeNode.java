@@ -2,14 +2,12 @@ package io.aitta.partition.watch;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
-import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Membership;
-import io.aitta.core.replication.Status;
-import io.aitta.core.replication.Term;
 import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.Placements;
+import io.aitta.partition.Statuses;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.store.ReplicaStore;
@@ -121,18 +119,7 @@ final class ChangeNode {
 
     /** Lets the replicas know a primary and reach a majority, or neither. */
     void reachMajority(boolean reaches) {
-        var status = new Status(
-                Status.Role.FOLLOWER,
-                Term.ZERO,
-                Optional.of(id).filter(primary -> reaches),
-                false,
-                0,
-                reaches,
-                false,
-                LogIndex.ZERO,
-                LogIndex.ZERO,
-                Term.ZERO,
-                Membership.ofVoters(id));
+        var status = reaches ? Statuses.secondaryOf(Statuses.N3, 0) : Statuses.cutOff(0);
         held.forEach(replica -> FakeReplicas.publish(replica, status));
     }
 

@@ -99,6 +99,10 @@ public final class LocalReplica {
         return id;
     }
 
+    public NodeId node() {
+        return self;
+    }
+
     public ActorRef<Replica.Command> actor() {
         return actor;
     }
@@ -237,6 +241,14 @@ public final class LocalReplica {
                 && now.lastIndex().value() >= session.index();
     }
 
+    /**
+     * The level to check after a router has chosen this replica. The router has found no better one, so an eventual read
+     * takes whatever was applied, even if the replica is not in its group.
+     */
+    public ReadLevel asChosen(ReadLevel level) {
+        return ReadLevel.EVENTUAL.equals(level) && hasApplied() ? new ReadLevel.Session(0) : level;
+    }
+
     /** Reads keys if this replica may answer without asking other replicas; empty if it may not now. */
     public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
         return read(level, leased -> readApplied(gets, leased), unused -> {});
@@ -308,7 +320,7 @@ public final class LocalReplica {
     }
 
     /** Whether anything was applied. Otherwise the replica may be about to receive a full copy. */
-    boolean hasApplied() {
+    private boolean hasApplied() {
         return appliedIndex() > 0;
     }
 

@@ -2,6 +2,7 @@ package io.aitta.partition;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Value;
@@ -73,8 +74,9 @@ public interface PartitionAccess {
          * One outcome for each get, in that order.
          *
          * @param index the replica had applied the log up to this index or less when it was read
+         * @param node the node of that replica
          */
-        record Found(List<GetOutcome> outcomes, long index) implements GetAnswer {}
+        record Found(List<GetOutcome> outcomes, long index, NodeId node) implements GetAnswer {}
 
         record Refused(Refusal refusal) implements GetAnswer {}
     }

@@ -57,7 +57,7 @@ final class ReadQueue {
             read.refuse(Reason.DEADLINE_EXCEEDED, "the deadline passed before the read was begun");
             return;
         }
-        if (answer(read, () -> readHere(read))) {
+        if (answer(read, () -> local.read(read.gets(), local.asChosen(read.level())))) {
             return;
         }
         int size = forPrimary.size() + sessions.size();
@@ -66,14 +66,6 @@ final class ReadQueue {
         } else {
             (local.isAboutToReach(read.level()) ? sessions : forPrimary).add(read);
         }
-    }
-
-    private Optional<LocalReplica.Reading> readHere(Replica.Read read) {
-        var reading = local.read(read.gets(), read.level());
-        // The sender of an eventual read chose this replica because it found no better one.
-        return reading.isEmpty() && ReadLevel.EVENTUAL.equals(read.level()) && local.hasApplied()
-                ? Optional.of(local.readApplied(read.gets()))
-                : reading;
     }
 
     /** Answers reads of sessions that this replica has caught up with. */
@@ -174,6 +166,8 @@ final class ReadQueue {
             }
             fitting.add(outcome);
         }
-        read.replyTo().tell(new Replica.ReadValues(read.correlation(), reading.index(), reading.strong(), fitting));
+        read.replyTo()
+                .tell(new Replica.ReadValues(
+                        read.correlation(), reading.index(), reading.strong(), local.node(), fitting));
     }
 }

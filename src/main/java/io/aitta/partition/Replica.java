@@ -223,8 +223,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      *
      * @param index the replica had applied the log up to this index or less
      * @param strong whether they were read by the primary under its lease
+     * @param node the node whose replica was read
      */
-    public record ReadValues(long correlation, long index, boolean strong, List<GetOutcome> outcomes)
+    public record ReadValues(long correlation, long index, boolean strong, NodeId node, List<GetOutcome> outcomes)
             implements Answer {}
 
     /** Nothing was done of these operations. */

@@ -194,8 +194,8 @@ final class Engine {
 
     /** The values of keys, all as of one moment; null where there is none. */
     List<byte[]> get(List<byte[]> keys) throws RocksDBException {
-        if (keys.size() == 1) {
-            return Collections.singletonList(get(keys.get(0)));
+        if (keys.size() <= 1) {
+            return keys.isEmpty() ? List.of() : Collections.singletonList(get(keys.get(0)));
         }
         var rows = db.multiGetAsList(readOptions, keys);
         for (int i = 0; i < rows.size(); i++) {

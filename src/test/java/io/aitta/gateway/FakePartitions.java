@@ -2,6 +2,7 @@ package io.aitta.gateway;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
@@ -164,7 +165,7 @@ public final class FakePartitions implements PartitionAccess {
             var outcomes = gets.stream().map(get -> stored.get(get, now)).toList();
             outcomes.forEach(outcome ->
                     valueBytesRead.addAndGet(outcome.getValue().getValue().size()));
-            return new GetAnswer.Found(outcomes, index);
+            return new GetAnswer.Found(outcomes, index, new NodeId("n1"));
         }
 
         synchronized Map<ByteString, StoredValue> copy() {

@@ -25,7 +25,10 @@ import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeClock;
 import io.aitta.partition.peer.NodeDirectory;
 import io.aitta.partition.peer.PeerConnections;
+import io.aitta.partition.route.LocalScans;
 import io.aitta.partition.route.PartitionRouter;
+import io.aitta.partition.route.ScanServer;
+import io.aitta.partition.route.ScanSettings;
 import io.aitta.store.RocksStore;
 import io.aitta.store.Store;
 import java.io.IOException;
@@ -94,7 +97,9 @@ public final class LiveNode implements AutoCloseable {
         entities = new ReplicaEntities(kit.system(), directory);
         var calls = new NodeCalls(id, directory, kit.system());
         replicas.onLost(calls::lost);
-        router = new PartitionRouter(id, replicas, placements, entities, null, calls);
+        var scans = LocalScans.create(id, replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
+        kit.spawn(ScanServer.create(scans), ScanServer.NAME);
+        router = new PartitionRouter(id, replicas, placements, entities, scans, calls);
         router.answeredBy(kit.spawn(router.behavior()));
         wiring = new ReplicaWiring(
                 id,

@@ -15,6 +15,8 @@ import io.aitta.partition.PartitionAccess.Acknowledgement;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -74,18 +76,24 @@ class SlowDiskTest extends LiveGroup {
     @Test
     void whileAllJournalsHangWritesAreRefusedWithTheReason() {
         var primary = primaryOfThree();
+        var holders = List.copyOf(nodes);
+        var outsider = node("n4", dir.resolve("n4"));
+        outsider.await(
+                "it knows all", () -> holders.stream().allMatch(node -> outsider.directory.isReachable(node.id)));
         try (var disk1 = stall(nodes.get(0));
                 var disk2 = stall(nodes.get(1));
                 var disk3 = stall(nodes.get(2))) {
             assertThat(write(primary).join()).isInstanceOf(WriteAnswer.Unknown.class);
-            for (var node : nodes) {
+            for (var node : holders) {
                 node.await("it knows that it hangs", node.replicas::isStalled);
-                node.await("it reaches nobody", () -> nodes.stream()
+                node.await("it reaches nobody", () -> holders.stream()
                         .noneMatch(other -> other != node && node.directory.isReachable(other.id)));
                 assertRefused(write(node), "the journal of node " + node.id + " has not answered for");
+                outsider.await("it knows too", () -> !outsider.directory.isReachable(node.id));
             }
+            assertRefused(write(outsider), "the disks of [n1, n2, n3] hang");
         }
-        nodes.forEach(this::awaitRecoveryOf);
+        holders.forEach(this::awaitRecoveryOf);
     }
 
     /** An overloaded disk has not failed. */
@@ -138,7 +146,9 @@ class SlowDiskTest extends LiveGroup {
     private void awaitRecoveryOf(LiveNode node) {
         node.await("it takes writes", () -> write(node).join() instanceof WriteAnswer.Done);
         long index = nodes.stream()
-                .mapToLong(one -> one.replicas.get(P).appliedIndex())
+                .map(one -> one.replicas.get(P))
+                .filter(Objects::nonNull)
+                .mapToLong(LocalReplica::appliedIndex)
                 .max()
                 .orElseThrow();
         node.await("it has caught up", () -> node.replicas.get(P).appliedIndex() >= index);

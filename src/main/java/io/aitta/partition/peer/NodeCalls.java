@@ -75,6 +75,11 @@ public final class NodeCalls {
         return node.equals(self) || directory.isReachable(node);
     }
 
+    /** See {@link NodeDirectory#isStalled}. */
+    public boolean isStalled(NodeId node) {
+        return directory.isStalled(node);
+    }
+
     /** Ends all calls to a node that can no longer be reached. */
     public void lost(NodeId node) {
         for (var call : underWay) {

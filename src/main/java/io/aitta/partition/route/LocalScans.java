@@ -17,7 +17,6 @@ import io.aitta.partition.route.ScanServer.Reply;
 import io.aitta.partition.route.ScanServer.SnapshotId;
 import io.aitta.store.ReplicaStore;
 import java.util.Arrays;
-import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -73,14 +72,14 @@ public final class LocalScans {
         var replica = replicas.get(id);
         if (replica == null) {
             // The snapshots of a replica are closed when it is removed.
-            reply.accept(number == 0 ? new ScanServer.NotHere(Optional.empty()) : new ScanServer.Gone());
+            reply.accept(new ScanServer.NoSnapshot());
             return;
         }
         var taken = number == 0 ? openScans.open(id) : openScans.take(number, id);
         if (taken instanceof Taken.Yours yours) {
             execute(request, replica, yours.snapshot(), reply);
         } else if (taken == Taken.Gone.INSTANCE) {
-            reply.accept(new ScanServer.Gone());
+            reply.accept(new ScanServer.NoSnapshot());
         } else {
             reply.accept(refused(
                     Reason.OVERLOADED,
@@ -136,7 +135,7 @@ public final class LocalScans {
                                         .isPresent();
         if (goesOn) {
             openScans.giveBack(snapshot);
-        } else if (reply != null && !(reply instanceof ScanServer.NotHere) && request.snapshot() != 0) {
+        } else if (reply != null && request.snapshot() != 0) {
             openScans.finish(snapshot);
         } else {
             openScans.end(snapshot);
@@ -145,7 +144,7 @@ public final class LocalScans {
 
     private Reply scan(ScanServer.Scan request, LocalReplica replica, Snapshot snapshot) {
         if (!open(request, replica, snapshot)) {
-            return new ScanServer.NotHere(replica.primary());
+            return new ScanServer.NoSnapshot();
         }
         var query = request.query();
         int maxRows = Math.min(query.maxRows(), MAX_ROWS);
@@ -178,7 +177,10 @@ public final class LocalScans {
     /** Takes the snapshot if there is none yet and the replica may answer. Returns whether there is a snapshot. */
     private static boolean open(ScanServer.Request request, LocalReplica replica, Snapshot snapshot) {
         if (snapshot.view() == null) {
-            replica.read(request.level(), leased -> replica.store().view(), ReplicaStore.View::close)
+            replica.read(
+                            replica.asChosen(request.level()),
+                            leased -> replica.store().view(),
+                            ReplicaStore.View::close)
                     .ifPresent(snapshot::opened);
         }
         return snapshot.view() != null;
@@ -186,7 +188,7 @@ public final class LocalScans {
 
     private Reply changes(ScanServer.ReadChanges request, LocalReplica replica, Snapshot snapshot) {
         if (!open(request, replica, snapshot)) {
-            return new ScanServer.NotHere(replica.primary());
+            return new ScanServer.NoSnapshot();
         }
         var mark = snapshot.view().mark();
         var found = snapshot.view().changes(request.after(), Math.min(request.maxBytes(), MAX_BYTES));
@@ -200,14 +202,14 @@ public final class LocalScans {
 
     private Reply count(ScanServer.Count request, LocalReplica replica) {
         return replica.read(
-                        request.level(),
+                        replica.asChosen(request.level()),
                         leased -> {
                             var estimate = replica.store().estimate(request.span(), replica.nowMillis());
                             return new CountAnswer.Counted(estimate, replica.newestIndex());
                         },
                         unused -> {})
                 .<Reply>map(ScanServer.Counted::new)
-                .orElseGet(() -> new ScanServer.NotHere(replica.primary()));
+                .orElseGet(ScanServer.NoSnapshot::new);
     }
 
     private static Predicate<ByteString> wanted(ByteString tag) {

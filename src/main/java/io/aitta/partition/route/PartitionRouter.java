@@ -70,7 +70,7 @@ public final class PartitionRouter implements PartitionAccess {
         this.calls = calls;
         this.placements = placements;
         this.refs = refs;
-        this.scans = new ScanRouter(self, replicas, localScans, calls, placements, this);
+        this.scans = new ScanRouter(self, localScans, calls, this);
         replicas.onLost(this::nodeLost);
     }
 
@@ -154,7 +154,7 @@ public final class PartitionRouter implements PartitionAccess {
                 var reading = local.read(gets, level);
                 if (reading.isPresent()) {
                     return CompletableFuture.completedFuture(new GetAnswer.Found(
-                            reading.get().outcomes(), reading.get().index()));
+                            reading.get().outcomes(), reading.get().index(), self));
                 }
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
@@ -195,8 +195,7 @@ public final class PartitionRouter implements PartitionAccess {
             return;
         }
         if (to.isEmpty()) {
-            var nobody = nobodyToAsk(request.partition, self, placements);
-            refuse(request, nobody.reason(), nobody.message());
+            request.refused(0, request.count(), nobodyToAsk(request.partition));
             return;
         }
         var node = to.get();
@@ -217,13 +216,16 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     /** The reason why there is no node for a request. */
-    static Refusal nobodyToAsk(PartitionId partition, NodeId self, Placements placements) {
+    private Refusal nobodyToAsk(PartitionId partition) {
         var holders = placements.holdersOf(partition);
-        return holders.isEmpty()
-                ? new Refusal(Reason.PARTITION_NOT_FOUND, "there is no partition " + partition)
-                : new Refusal(
-                        Reason.NO_QUORUM,
-                        "none of " + holders + ", the nodes that hold " + partition + ", can be reached from " + self);
+        if (holders.isEmpty()) {
+            return new Refusal(Reason.PARTITION_NOT_FOUND, "there is no partition " + partition);
+        }
+        var stalled = holders.stream().filter(calls::isStalled).toList();
+        var message = "none of " + holders + ", the nodes that hold " + partition + ", can be reached from " + self;
+        return stalled.isEmpty()
+                ? new Refusal(Reason.NO_QUORUM, message)
+                : new Refusal(Reason.DISK_STALLED, "the disks of " + stalled + " hang, so " + message);
     }
 
     private static void refuse(PendingRequest request, Reason reason, String message) {
@@ -315,9 +317,7 @@ public final class PartitionRouter implements PartitionAccess {
         if (part.strong()) {
             offerEvidence(read, part.index());
         }
-        if (read.take(part)) {
-            read.complete();
-        } else {
+        if (!read.take(part)) {
             sendRead(read);
         }
     }

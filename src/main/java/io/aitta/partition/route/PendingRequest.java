@@ -90,15 +90,14 @@ abstract class PendingRequest {
             return List.copyOf(gets.subList(begin, end));
         }
 
-        /** @return whether it is complete */
+        /** @return whether the read is answered now */
         boolean take(Replica.ReadValues part) {
             outcomes.addAll(part.outcomes());
             index = Math.max(index, part.index());
-            return outcomes.size() >= gets.size();
-        }
-
-        void complete() {
-            answer.complete(new GetAnswer.Found(outcomes, index));
+            if (outcomes.size() >= gets.size()) {
+                answer.complete(new GetAnswer.Found(outcomes, index, part.node()));
+            }
+            return answer.isDone();
         }
 
         @Override

@@ -89,15 +89,8 @@ public final class ScanServer {
 
     record Counted(CountAnswer.Counted count) implements Reply {}
 
-    /**
-     * No replica here may answer at this level.
-     *
-     * @param primary the primary that this node knows
-     */
-    record NotHere(Optional<NodeId> primary) implements Reply {}
-
-    /** The snapshot is closed. */
-    record Gone() implements Reply {}
+    /** The snapshot is closed, or no replica here may take a new one at this level. */
+    record NoSnapshot() implements Reply {}
 
     record Refused(Refusal refusal) implements Reply {}
 

@@ -308,7 +308,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
     }
 
     private void readOwn(LocalReplica own) {
-        var changes = new LocalChanges(wiring.self(), own, getContext().getSelf());
+        var changes = new LocalChanges(own, getContext().getSelf());
         source = changes;
         goOn(changes.applied());
     }

@@ -19,13 +19,11 @@ import org.slf4j.LoggerFactory;
 final class LocalChanges implements ChangeSource {
     private static final Logger LOG = LoggerFactory.getLogger(LocalChanges.class);
 
-    private final NodeId self;
     private final LocalReplica replica;
     private final Runnable listener;
     private final AtomicBoolean wanted = new AtomicBoolean();
 
-    LocalChanges(NodeId self, LocalReplica replica, ActorRef<ChangeTail.Command> tail) {
-        this.self = self;
+    LocalChanges(LocalReplica replica, ActorRef<ChangeTail.Command> tail) {
         this.replica = replica;
         this.listener = () -> {
             if (wanted.get() && wanted.compareAndSet(true, false)) {
@@ -45,7 +43,7 @@ final class LocalChanges implements ChangeSource {
 
     @Override
     public NodeId node() {
-        return self;
+        return replica.node();
     }
 
     @Override

@@ -357,11 +357,12 @@ class PartitionRouterTest {
         placements.primary = Optional.of(N2);
         var answer = router.read(PARTITION, List.of(key("a"), key("b")), ReadLevel.STRONG, deadline(LONG));
         var first = remote.get(N2).expectMessageClass(Replica.Read.class);
-        first.replyTo().tell(new Replica.ReadValues(first.correlation(), 4, true, List.of(FakeStore.got("1", 1))));
+        first.replyTo().tell(new Replica.ReadValues(first.correlation(), 4, true, N2, List.of(FakeStore.got("1", 1))));
         var second = remote.get(N2).expectMessageClass(Replica.Read.class);
         assertThat(second.gets()).isEqualTo(FakeStore.gets("b"));
         second.replyTo()
-                .tell(new Replica.ReadValues(second.correlation(), 6, true, List.of(GetOutcome.getDefaultInstance())));
+                .tell(new Replica.ReadValues(
+                        second.correlation(), 6, true, N2, List.of(GetOutcome.getDefaultInstance())));
         assertThat(values(answer).index()).isEqualTo(6);
         assertThat(values(answer).values()).hasSize(2);
         assertThat(values(answer).values().get(1)).isEmpty();
@@ -435,7 +436,7 @@ class PartitionRouterTest {
     }
 
     private static Replica.ReadValues valuesOf(Replica.Read read, long index, boolean strong) {
-        return new Replica.ReadValues(read.correlation(), index, strong, List.of(FakeStore.got("v", 1)));
+        return new Replica.ReadValues(read.correlation(), index, strong, N2, List.of(FakeStore.got("v", 1)));
     }
 
     private static ReadAnswer.Values values(CompletionStage<ReadAnswer> answer) {

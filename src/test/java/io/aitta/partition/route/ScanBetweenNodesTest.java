@@ -13,13 +13,10 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
-import io.aitta.partition.FakePlacements;
-import io.aitta.partition.FakeReplicaStore;
 import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.NodeWatch;
 import io.aitta.partition.PartitionAccess.CountAnswer;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
@@ -29,6 +26,7 @@ import io.aitta.partition.Statuses;
 import io.aitta.partition.UnaskedPartitions;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.ReplicaStore.Row;
 import io.aitta.store.RocksStore;
@@ -37,7 +35,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -49,8 +46,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Node n1 has no replica of the partition, so it scans the one on n2. The messages are those of real nodes, over loopback. */
 class ScanBetweenNodesTest {
@@ -59,8 +54,6 @@ class ScanBetweenNodesTest {
     @TempDir
     static Path directory;
 
-    private static final FakePlacements PLACEMENTS = new FakePlacements();
-    private static final LocalReplicas OF_ASKING = new LocalReplicas();
     private static ActorTestKit asking;
     private static ActorTestKit holding;
     private static RocksStore store;
@@ -73,13 +66,12 @@ class ScanBetweenNodesTest {
         holding = ActorTestKit.create("scans", config(N2));
         store = RocksStore.open(directory, 8 << 20, 4 << 20);
         rows = store.replica(PARTITION);
-        PLACEMENTS.primary = Optional.of(N2);
         var held = new LocalReplicas();
         var replica = FakeReplicas.add(
                 held, N2, PARTITION, holding.<Replica.Command>createTestProbe().getRef(), rows);
         FakeReplicas.publish(replica, Statuses.primary(N2, 0));
         router(N2, holding, held);
-        router = router(N1, asking, OF_ASKING);
+        router = router(N1, asking, new LocalReplicas());
         var seed = Cluster.get(holding.system()).selfMember().address();
         Cluster.get(holding.system()).manager().tell(new Join(seed));
         Cluster.get(asking.system()).manager().tell(new Join(seed));
@@ -120,51 +112,6 @@ class ScanBetweenNodesTest {
         assertThat(keys(page(query))).as("the last page once more").containsExactly("b{t}", "c");
         var tagged = new ScanQuery(KeySpan.ALL, utf8("t"), null, 10, 1_000, true, "", false, false);
         assertThat(keys(page(tagged))).containsExactly("b{t}");
-    }
-
-    @Test
-    void aReplicaWhoseDiskHangsIsPassedBy() {
-        set("a", "1");
-        var stale = FakeReplicas.add(OF_ASKING, N1, PARTITION, null, new FakeReplicaStore());
-        FakeReplicas.publish(stale, Statuses.primary(N1, 0, System.nanoTime()));
-        FakeReplicas.stall(OF_ASKING, true);
-        try {
-            assertThat(keys(page(query(null, 10, "")))).containsExactly("a");
-        } finally {
-            FakeReplicas.stall(OF_ASKING, false);
-            FakeReplicas.remove(OF_ASKING, stale);
-        }
-    }
-
-    @Test
-    void aReplicaWhoseBinlogHasFailedIsPassedBy() {
-        set("a", "1");
-        var failed = FakeReplicas.add(OF_ASKING, N1, PARTITION, null, new FakeReplicaStore());
-        try {
-            assertThat(scan(query(null, 10, "")))
-                    .isInstanceOfSatisfying(ScanAnswer.Page.class, page -> assertThat(keys(page))
-                            .containsExactly("a"));
-        } finally {
-            FakeReplicas.remove(OF_ASKING, failed);
-        }
-    }
-
-    /** The topology names the failed replica itself, or a node that is lost. */
-    @ParameterizedTest
-    @ValueSource(strings = {"n1", "n3"})
-    void aReplicaWhoseBinlogHasFailedIsPassedByWhileTheTopologyIsOutdated(String formerPrimary) {
-        set("a", "1");
-        var failed = FakeReplicas.add(OF_ASKING, N1, PARTITION, null, new FakeReplicaStore());
-        PLACEMENTS.primary = Optional.of(new NodeId(formerPrimary));
-        try {
-            for (var level : List.of(ReadLevel.EVENTUAL, ReadLevel.STRONG)) {
-                assertThat(join(router.scan(PARTITION, query(null, 10, ""), level, deadline())))
-                        .isInstanceOf(ScanAnswer.Page.class);
-            }
-        } finally {
-            PLACEMENTS.primary = Optional.of(N2);
-            FakeReplicas.remove(OF_ASKING, failed);
-        }
     }
 
     @Test
@@ -218,11 +165,11 @@ class ScanBetweenNodesTest {
         replicas.onLost(calls::lost);
         var scans = LocalScans.create(self, replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
         kit.spawn(ScanServer.create(scans), ScanServer.NAME);
-        return new ScanRouter(self, replicas, scans, calls, PLACEMENTS, new UnaskedPartitions() {
+        return new ScanRouter(self, scans, calls, new UnaskedPartitions() {
             @Override
-            public CompletionStage<ReadAnswer> read(
-                    PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
-                return CompletableFuture.completedFuture(new ReadAnswer.Values(List.of(Optional.empty()), 0));
+            public CompletionStage<GetAnswer> get(
+                    PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+                return CompletableFuture.completedFuture(new GetAnswer.Found(List.of(), 0, N2));
             }
         });
     }

@@ -1,7 +1,6 @@
 package io.aitta.partition.route;
 
 import static io.aitta.partition.FakePlacements.PARTITION;
-import static io.aitta.partition.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -60,9 +59,7 @@ class ScanMessagesTest {
                 Optional.of(new ChangesAnswer.Page(new ReplicaStore.Changes(List.of(entry), 5), "n1/3", 6, 7, 8))));
         survives(new ScanServer.ChangedRows(Optional.empty()));
         survives(new ScanServer.Counted(new CountAnswer.Counted(new ReplicaStore.Estimate(1, 2, true), 3)));
-        survives(new ScanServer.NotHere(Optional.of(N1)));
-        survives(new ScanServer.NotHere(Optional.empty()));
-        survives(new ScanServer.Gone());
+        survives(new ScanServer.NoSnapshot());
         survives(new ScanServer.Refused(new Refusal(Reason.OVERLOADED, "sentence")));
     }
 

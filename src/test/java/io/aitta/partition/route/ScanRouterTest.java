@@ -9,12 +9,10 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
-import io.aitta.partition.FakePlacements;
 import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.PartitionAccess.CountAnswer;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
@@ -24,6 +22,7 @@ import io.aitta.partition.Statuses;
 import io.aitta.partition.UnaskedPartitions;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.RocksStore;
 import java.lang.reflect.Proxy;
@@ -32,14 +31,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
@@ -63,11 +60,10 @@ class ScanRouterTest {
     Path directory;
 
     private final LocalReplicas replicas = new LocalReplicas();
-    private final FakePlacements placements = new FakePlacements();
     private RocksStore store;
     private ReplicaStore rows;
     private LocalReplica replica;
-    /** The answers to strong reads. */
+    /** Answers the read with which a scan begins. */
     private final Reads reads = new Reads();
 
     private ScanRouter router;
@@ -82,7 +78,7 @@ class ScanRouterTest {
         FakeReplicas.publish(replica, Statuses.primary(N1, 0));
         var scans = LocalScans.create(N1, replicas, new ScanSettings(Duration.ofSeconds(30), 2), KIT.system());
         var calls = new NodeCalls(N1, new NodeDirectory(), KIT.system());
-        router = new ScanRouter(N1, replicas, scans, calls, placements, reads);
+        router = new ScanRouter(N1, scans, calls, reads);
         server = KIT.spawn(ScanServer.create(scans));
         eventually(() -> scan(query(KeySpan.ALL, null, 1, "", false), ReadLevel.STRONG) instanceof ScanAnswer.Page);
     }
@@ -191,7 +187,7 @@ class ScanRouterTest {
         var ask = new ScanServer.Scan(
                 PARTITION, ReadLevel.STRONG, query(KeySpan.ALL, null, 1, "", false), snapshot.number(), asker.getRef());
         new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).answer(ask, asker.getRef()::tell);
-        asker.expectMessage(new ScanServer.Gone());
+        asker.expectMessage(new ScanServer.NoSnapshot());
     }
 
     @Test
@@ -211,10 +207,7 @@ class ScanRouterTest {
     void aLeaseThatHasLapsedIsRenewedByAReadBeforeAStrongScan() {
         set("a", "1");
         FakeReplicas.publish(replica, Statuses.secondaryOf(N1, 1));
-        reads.onRead = () -> {
-            FakeReplicas.publish(replica, Statuses.primary(N1, 1));
-            return new ReadAnswer.Values(List.of(Optional.empty()), 1);
-        };
+        reads.onRead = () -> FakeReplicas.publish(replica, Statuses.primary(N1, 1));
         assertThat(keys(page(query(KeySpan.ALL, null, 10, "", false)))).containsExactly("a");
     }
 
@@ -351,15 +344,15 @@ class ScanRouterTest {
         return ByteString.copyFromUtf8(text);
     }
 
-    /** Answers reads as the test says, and fails on all other requests. */
+    /** Names this node for every read, so the scan itself must check that the replica may answer. */
     private static final class Reads extends UnaskedPartitions {
-        volatile Supplier<ReadAnswer> onRead =
-                () -> new ReadAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"));
+        volatile Runnable onRead = () -> {};
 
         @Override
-        public CompletionStage<ReadAnswer> read(
-                PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
-            return CompletableFuture.completedFuture(onRead.get());
+        public CompletionStage<GetAnswer> get(
+                PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+            onRead.run();
+            return CompletableFuture.completedFuture(new GetAnswer.Found(List.of(), 0, N1));
         }
     }
 }

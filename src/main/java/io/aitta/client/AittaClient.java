@@ -216,7 +216,7 @@ public final class AittaClient implements AutoCloseable {
             return this;
         }
 
-        /** See {@link #DEFAULT_RETRIES_PER_SECOND}. 0: no retries, except if a node cannot be reached. */
+        /** See {@link #DEFAULT_RETRIES_PER_SECOND}. 0: no retries, except if a node cannot be reached or the session is full. */
         public Builder retriesPerSecond(int retriesPerSecond) {
             if (retriesPerSecond < 0) {
                 throw new IllegalArgumentException("retries a second cannot be " + retriesPerSecond);

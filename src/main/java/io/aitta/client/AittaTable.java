@@ -223,7 +223,8 @@ public final class AittaTable {
 
     /**
      * Writes many entries, in any partitions, with the table's default time to live. Each entry is atomic, all together
-     * are not. The call as a whole fails only if there is no outcome for any entry.
+     * are not. The call as a whole fails only if there is no outcome for any entry. If a key occurs twice, only its last
+     * entry is written.
      *
      * @return an outcome for each entry, in the same order
      */

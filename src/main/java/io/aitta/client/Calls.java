@@ -135,9 +135,8 @@ final class Calls {
         var header = RequestHeader.newBuilder().setEpoch(router.epoch());
         if (call.ticket != null) {
             header.setSession(call.ticket.stamp());
-            if (call.acknowledgement == Acknowledgement.FAST) {
-                header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
-            }
+        } else if (call.acknowledgement == Acknowledgement.FAST && call.consistency == null) {
+            header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
         }
         if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {
             String table = call.place.table();
@@ -310,7 +309,9 @@ final class Calls {
                             error.retryAfter().get().toMillis(),
                             backoffMillis(FIRST_BACKOFF_MILLIS, LAST_BACKOFF_MILLIS, tries - 1));
             long left = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(delay);
-            if (left < MIN_TIME_LEFT_NANOS || !elsewhere && !budget.take(System.nanoTime())) {
+            // The budget protects a cluster in trouble. A session is full when this client sends more than it holds.
+            boolean isFree = elsewhere || error.reason().equals(Sessions.FULL);
+            if (left < MIN_TIME_LEFT_NANOS || !isFree && !budget.take(System.nanoTime())) {
                 giveUp(error);
                 return;
             }

@@ -10,14 +10,17 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /**
  * Writes many entries. A retry sends all of them again, in the same order and with the same sequence number. The store
  * identifies an entry by its place in the request, and answers an entry that it has applied already with the first outcome. Only
- * if a node takes no more writes in the session, the entries that were not written are sent alone, in a new one.
+ * if a node takes no more writes in the session, the entries that were not written are sent alone, in a new one. FAST writes
+ * have no session, so only their refused entries are sent again.
  *
  * @param <O> the outcome of one entry
  */
@@ -73,23 +76,32 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
             outcomes.set(wanted[i], outcome);
             AittaException failure = convert.failure().apply(outcome);
             isInDoubt |= failure instanceof OutcomeUnknown;
-            if (failure != null && ticket.isOver(failure)) {
+            if (failure != null && ticket != null && ticket.isOver(failure)) {
                 sessionOver = failure;
-            } else if (failure != null && failure.retryAfter().isPresent()) {
+            } else if (mayRepeat(failure)) {
                 again = failure;
             }
         }
         if (sessionOver != null && !isInDoubt && ticket.renew()) {
-            leaveOutWritten();
+            keepOnly(Objects::nonNull);
             return Optional.of(new Unavailable(sessionOver.reason(), sessionOver.getMessage()));
+        }
+        if (ticket == null && again != null) {
+            keepOnly(this::mayRepeat);
         }
         return Optional.ofNullable(again);
     }
 
-    /** In a new session, nodes do not recognize the entries that are written already. */
-    private void leaveOutWritten() {
+    private boolean mayRepeat(AittaException failure) {
+        return failure != null
+                && failure.retryAfter().isPresent()
+                && (ticket != null || !(failure instanceof OutcomeUnknown));
+    }
+
+    /** Removes entries from the request. Without their session, nodes do not recognize those that are written already. */
+    private void keepOnly(Predicate<AittaException> failure) {
         int[] rest = IntStream.range(0, wanted.length)
-                .filter(i -> convert.failure().apply(outcomes.get(wanted[i])) != null)
+                .filter(i -> failure.test(convert.failure().apply(outcomes.get(wanted[i]))))
                 .toArray();
         request.setField(
                 entriesField,

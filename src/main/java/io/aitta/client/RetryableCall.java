@@ -27,7 +27,7 @@ abstract class RetryableCall<Q, R, T> {
     /** Null: any node can answer. */
     final Place place;
 
-    /** The sequence number of a write; null for other calls. */
+    /** The sequence number of a write; null for FAST writes and other calls. */
     final Sessions.Ticket ticket;
 
     /** When a write is answered; other calls ignore it. */
@@ -66,9 +66,11 @@ abstract class RetryableCall<Q, R, T> {
         this.place = new Place(scope.table(), key.toByteArray());
         this.acknowledgement = scope.acknowledgement();
         if (fields.consistency() == null) {
-            // Nodes recognize a repeated write by its sequence number.
-            this.idempotency = IdempotencyLevel.IDEMPOTENT;
-            this.ticket = scope.sessions().begin();
+            // Nodes recognize a repeated write by its sequence number. They could not report in time that they
+            // refuse the session of a FAST write, so it has none.
+            boolean isFast = acknowledgement == Acknowledgement.FAST;
+            this.idempotency = isFast ? IdempotencyLevel.IDEMPOTENCY_UNKNOWN : IdempotencyLevel.IDEMPOTENT;
+            this.ticket = isFast ? null : scope.sessions().begin();
             this.consistency = null;
         } else {
             this.idempotency = IdempotencyLevel.NO_SIDE_EFFECTS;

@@ -13,7 +13,7 @@ import java.util.TreeSet;
  */
 final class Sessions {
     private static final String EXPIRED = "SESSION_EXPIRED";
-    private static final String FULL = "SESSION_FULL";
+    static final String FULL = "SESSION_FULL";
 
     private WriteSession current = new WriteSession(System.currentTimeMillis());
 

@@ -223,6 +223,7 @@ public final class Problem extends RuntimeException {
                 .setKind(kind())
                 .setReason(reason)
                 .setMessage(message)
+                .putAllMetadata(metadata)
                 .build();
     }
 

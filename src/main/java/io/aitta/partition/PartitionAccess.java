@@ -41,7 +41,10 @@ public interface PartitionAccess {
     enum Acknowledgement {
         /** After a majority has the write on disk and the primary has applied it. */
         QUORUM,
-        /** After the primary has it on disk. It is lost if the primary is lost before a majority has it. */
+        /**
+         * After the primary has it on disk. It is lost if the primary is lost before a majority has it. A write that
+         * may not fit into the limits of its log entry is answered as with {@link #QUORUM}.
+         */
         FAST
     }
 

@@ -115,6 +115,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                     .forEach(to::tell);
         }
 
+        /** The same write, answered with its outcomes when it is committed. */
+        Write byQuorum() {
+            return new Write(group, first, false, sinceNanos, deadlineNanos, replyTo, hops, operations);
+        }
+
         /** The operations from {@code from} on and before {@code to}, counted within this write. */
         Write part(int from, int to) {
             return from == 0 && to == count()
@@ -396,6 +401,14 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
         var operations = new ArrayList<byte[]>();
         batch.forEach(write -> operations.addAll(write.operations()));
+        int sure = Batches.surelyFitting(operations);
+        for (int i = 0; i < batch.size(); i++) {
+            sure -= batch.get(i).count();
+            if (sure < 0 && batch.get(i).fast()) {
+                // It may be refused when it is applied, and its client must then know.
+                batch.set(i, batch.get(i).byQuorum());
+            }
+        }
         throttle.batchWent(now);
         proposing = batch;
         proposed++;

@@ -443,7 +443,11 @@ public final class FakeCluster implements AutoCloseable {
     private <R extends Message> void answerOnce(
             int node, Message request, Session session, StreamObserver<R> observer, Supplier<R> work) {
         Session id = session.toBuilder().clearAcknowledgedBelow().build();
-        answer(node, request, observer, () -> (R) answeredOnce.computeIfAbsent(id, s -> work.get()));
+        answer(
+                node,
+                request,
+                observer,
+                () -> id.getSequence() == 0 ? work.get() : (R) answeredOnce.computeIfAbsent(id, s -> work.get()));
     }
 
     private final class Kv extends KvGrpc.KvImplBase {

@@ -180,17 +180,14 @@ class TableOperationsTest {
     }
 
     @Test
-    void aWriteToBeAnsweredFastIsSentAgainOnlyWithItsSession() {
+    void aFastWriteHasNoSessionAndIsNotSentAgainAfterAnUnknownOutcome() {
         cluster.loseNextReply();
-        client.table("default")
-                .withAcknowledgement(Acknowledgement.FAST)
-                .increment(KEY, 1)
-                .await();
-        var sent = cluster.received(IncrementRequest.class);
-        assertThat(sent).hasSize(2).allSatisfy(request -> {
+        var fast = table.withAcknowledgement(Acknowledgement.FAST);
+        assertThatThrownBy(() -> fast.increment(KEY, 1).await()).isInstanceOf(AittaException.OutcomeUnknown.class);
+        assertThat(cluster.received(IncrementRequest.class)).singleElement().satisfies(request -> {
             assertThat(request.header().getAcknowledgement())
                     .isEqualTo(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
-            assertThat(request.session().getSequence()).isEqualTo(1);
+            assertThat(request.header().hasSession()).isFalse();
         });
         assertThat(table.get(KEY).await().orElseThrow().utf8()).isEqualTo("1");
     }

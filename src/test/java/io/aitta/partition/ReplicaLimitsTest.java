@@ -3,6 +3,7 @@ package io.aitta.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.LiveFiles;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
@@ -13,9 +14,13 @@ import io.aitta.journal.StalledDisk;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
 import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.proto.record.v1.Outcome;
 import java.nio.charset.StandardCharsets;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -96,6 +101,39 @@ class ReplicaLimitsTest extends LiveGroup {
         again.await("it is primary", () -> again.isPrimary(P));
         assertThat(again.read(P, "last", ReadLevel.STRONG)).hasSize(3);
         assertThat(again.read(P, "key1199", ReadLevel.STRONG)).hasSize(3);
+    }
+
+    /** Each append changes the whole value, so the first ones use up what one log entry may change. */
+    @Test
+    void noFastWriteIsAcknowledgedAndThenRefused() {
+        start(Statuses.N1);
+        var node = nodes.get(0);
+        int before = 200_000;
+        node.write(P, "k", new byte[before]);
+        var append = Operations.append(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("+"), 0, 512 << 10, null);
+        var answers = new CopyOnWriteArrayList<WriteAnswer>();
+        node.router.writeAll(
+                P,
+                Collections.nCopies(10, append),
+                Acknowledgement.FAST,
+                System.nanoTime() + TimeUnit.SECONDS.toNanos(20),
+                (position, answer) -> answers.add(answer));
+        node.await("all are answered", () -> answers.size() == 10);
+        node.write(P, "later", new byte[1]);
+        long acknowledged =
+                answers.stream().filter(answer -> !isRefusal(answer)).count();
+        assertThat(node.read(P, "k", ReadLevel.STRONG).length - before)
+                .isPositive()
+                .isEqualTo(acknowledged);
+    }
+
+    private static boolean isRefusal(WriteAnswer answer) {
+        try {
+            return answer instanceof WriteAnswer.Done done
+                    && Outcome.parseFrom(done.outcome()).hasRefused();
+        } catch (InvalidProtocolBufferException damaged) {
+            throw new AssertionError(damaged);
+        }
     }
 
     @Test

@@ -14,12 +14,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 
 /**
  * The streaming session with one node. The first call opens it, and so does the first call after it broke. If no other call is
@@ -32,7 +34,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class NodePipeline {
     /** The maximum number of calls that can wait to be sent. Further calls are refused. */
     static final int MAX_WAITING = 100_000;
-    /** The limits of one message. A single call can be larger: nodes accept messages of 9 MiB by default. */
+    /** The limits of one message. Its last call can make it larger: nodes accept messages of 9 MiB by default. */
     private static final int MESSAGE_CALLS = 1024;
 
     private static final int MESSAGE_BYTES = 256 << 10;
@@ -136,7 +138,7 @@ final class NodePipeline {
             return;
         }
         Session open = session;
-        if (open == null || open.ended) {
+        if (open == null || open.ending != null) {
             open = new Session();
             session = open;
             open.start();
@@ -167,7 +169,8 @@ final class NodePipeline {
         /** The id of the last call that was sent; 0: none. Only the writer changes it. */
         private volatile long lastId;
 
-        private volatile boolean ended;
+        /** Fails a call that was given to the stream; null until the stream has ended. */
+        private volatile Consumer<PipelinedCall<?, ?>> ending;
 
         void start() {
             stream.start(this, new Metadata());
@@ -175,7 +178,7 @@ final class NodePipeline {
         }
 
         boolean isReady() {
-            return !ended && stream.isReady();
+            return ending == null && stream.isReady();
         }
 
         /** Sends one message. Only the writer may call this. */
@@ -198,9 +201,9 @@ final class NodePipeline {
             if (message.getCallsCount() > 0) {
                 stream.sendMessage(message.build());
             }
-            if (ended) {
+            if (ending != null) {
                 // The session may have ended before these calls were added to those in flight.
-                loseAll("the connection broke");
+                endAll();
             }
         }
 
@@ -237,31 +240,35 @@ final class NodePipeline {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            ended = true;
-            if (!connected.get()) {
+            String why = Failures.whyEnded(status);
+            Optional<Refused> refusal = Failures.refusalOfSession(status, trailers, node);
+            if (refusal.isPresent()) {
+                ending = call -> call.completeExceptionally(refusal.get());
+            } else if (connected.get()) {
+                ending = call -> call.lost("CONNECTION_LOST", "broke off before it answered: " + why);
+            } else {
+                ending = call -> call.notSent(why);
                 // Otherwise the channel would wait for up to two minutes before it connects again.
                 transport.channel(node).resetConnectBackoff();
             }
-            String why = Failures.whyEnded(status);
-            loseAll(why);
+            endAll();
             if (lastId == 0) {
                 for (var call = takeWaiting(); call != null; call = takeWaiting()) {
-                    call.notSent(why);
+                    if (refusal.isPresent()) {
+                        ending.accept(call);
+                    } else {
+                        call.notSent(why);
+                    }
                 }
             }
             write();
         }
 
-        private void loseAll(String why) {
+        private void endAll() {
             for (Long id : calls.keySet()) {
                 PipelinedCall<?, ?> call = calls.remove(id);
-                if (call == null) {
-                    continue;
-                }
-                if (connected.get()) {
-                    call.lost("CONNECTION_LOST", "broke off before it answered: " + why);
-                } else {
-                    call.notSent(why);
+                if (call != null) {
+                    ending.accept(call);
                 }
             }
         }

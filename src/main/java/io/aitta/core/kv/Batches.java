@@ -5,6 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.Batch;
+import io.aitta.proto.record.v1.Operation;
 import java.util.List;
 
 /**
@@ -30,6 +31,9 @@ public final class Batches {
 
     /** The maximum bytes of a batch's version and timestamp, including their protobuf tags. */
     private static final int OVERHEAD_PER_BATCH = 2 + 11;
+
+    /** The change of a set or a delete is at most this many bytes larger than the operation: its kind, version and expiry. */
+    private static final int OVERHEAD_PER_CHANGE = 32;
 
     private Batches() {}
 
@@ -70,6 +74,24 @@ public final class Batches {
     /** The maximum bytes of old values that the operations of a batch may need. */
     static long mostValueBytes(Batch batch) {
         return batch.getRecordVersion() < BOUNDS_READS ? Long.MAX_VALUE : Sizes.ENTRY_READS;
+    }
+
+    /**
+     * Counts the operations at the beginning of a batch that cannot be refused because earlier ones have used up the limits
+     * of the log entry. It is at least 1, unless there are none. Only the changes of sets and deletes are known in advance.
+     */
+    public static int surelyFitting(List<byte[]> operations) {
+        long changedBytes = 0;
+        int count = 0;
+        while (count < operations.size() && changedBytes <= Sizes.ENTRY_CHANGES) {
+            byte[] operation = operations.get(count++);
+            int kind = Operations.kindOf(operation);
+            if (kind != Operation.SET_FIELD_NUMBER && kind != Operation.DELETE_FIELD_NUMBER) {
+                break;
+            }
+            changedBytes += operation.length + OVERHEAD_PER_CHANGE;
+        }
+        return count;
     }
 
     /** Whether an operation is in a batch, byte for byte. A batch that does not decode has none. */

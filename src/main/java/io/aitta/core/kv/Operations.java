@@ -154,9 +154,13 @@ public final class Operations {
      * decode, because they will be refused when they are applied.
      */
     public static boolean adds(byte[] encoded) {
-        // The kind is encoded first, because session, the only other field, has a higher number.
-        int kind = encoded.length == 0 ? 0 : WireFormat.getTagFieldNumber(encoded[0]);
+        int kind = kindOf(encoded);
         return kind == Operation.TRANSACTION_FIELD_NUMBER ? transactionAdds(encoded) : adds(kind);
+    }
+
+    /** The field number of an encoded operation's kind. It comes first, because the session has a higher number. */
+    static int kindOf(byte[] encoded) {
+        return encoded.length == 0 ? 0 : WireFormat.getTagFieldNumber(encoded[0]);
     }
 
     private static boolean adds(int kind) {

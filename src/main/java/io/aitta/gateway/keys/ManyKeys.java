@@ -27,6 +27,7 @@ import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.MultiSetResponse;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -64,9 +65,19 @@ public record ManyKeys(PartitionAccess partitions, Routing routing, RequestCheck
             total += entry.getKey().size() + entry.getValue().size();
         }
         checks.total(total);
+        // Only the last entry of a key is written. An earlier one could be refused, and replace it when it is repeated.
+        var last = new HashMap<ByteString, Integer>();
+        for (int i = 0; i < request.getEntriesCount(); i++) {
+            last.put(request.getEntries(i).getKey(), i);
+        }
         var write = new MultiWrite();
+        var places = new HashMap<ByteString, Integer>();
         for (int i = 0; i < request.getEntriesCount(); i++) {
             KeyValue entry = request.getEntries(i);
+            if (last.get(entry.getKey()) != i) {
+                continue;
+            }
+            places.put(entry.getKey(), places.size());
             long timeToLive =
                     entry.hasTimeToLiveMillis() ? entry.getTimeToLiveMillis() : table.defaultTimeToLiveMillis();
             write.add(
@@ -78,7 +89,9 @@ public record ManyKeys(PartitionAccess partitions, Routing routing, RequestCheck
                 .thenApply(done -> {
                     var response = MultiSetResponse.newBuilder()
                             .setHeader(routing.now().header(done.positions()));
-                    done.answers().forEach(answer -> response.addWrites(written(answer, call)));
+                    for (KeyValue entry : request.getEntriesList()) {
+                        response.addWrites(written(done.answers().get(places.get(entry.getKey())), call));
+                    }
                     return response.build();
                 });
     }

@@ -118,10 +118,11 @@ public record RequestChecks(LimitSettings limits) {
         return operation;
     }
 
+    /** A write with a session is never FAST: a partition may refuse the session, and the client would not learn it. */
     public Acknowledgement acknowledgement(RequestHeader header) {
         return switch (header.getAcknowledgement()) {
             case ACKNOWLEDGEMENT_UNSPECIFIED, ACKNOWLEDGEMENT_QUORUM -> Acknowledgement.QUORUM;
-            case ACKNOWLEDGEMENT_FAST -> Acknowledgement.FAST;
+            case ACKNOWLEDGEMENT_FAST -> header.hasSession() ? Acknowledgement.QUORUM : Acknowledgement.FAST;
             case UNRECOGNIZED ->
                 throw Problem.inField(
                         ErrorReason.BAD_ACKNOWLEDGEMENT,

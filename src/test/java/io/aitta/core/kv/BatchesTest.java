@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Batch;
 import io.aitta.proto.record.v1.Compare;
@@ -17,12 +18,15 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class BatchesTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
@@ -177,5 +181,26 @@ class BatchesTest {
     @Test
     void aBatchWithoutAVersionIsNoBatch() {
         assertThatThrownBy(() -> Batches.decode(new byte[0])).isInstanceOf(InvalidProtocolBufferException.class);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 100, 200_000})
+    void setsThatSurelyFitAreNotRefused(int valueBytes) {
+        var set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[valueBytes]), 1, null);
+        var sets = Collections.nCopies(2 * Sizes.ENTRY_CHANGES / set.length, set);
+        int sure = Batches.surelyFitting(sets);
+        var outcomes = new MemoryState().applyBatch(Batches.encode(System.currentTimeMillis(), sets));
+        long applied =
+                outcomes.stream().takeWhile(outcome -> !outcome.hasRefused()).count();
+        assertThat(applied).isLessThan(sets.size());
+        assertThat((long) sure).isBetween(applied / 3 + 1, applied);
+    }
+
+    @Test
+    void nothingSurelyFitsAfterAnOperationWhoseChangesAreNotKnown() {
+        var key = ByteString.copyFromUtf8("k");
+        var delete = Operations.delete(key, null);
+        assertThat(Batches.surelyFitting(List.of(delete, Operations.append(key, key, 0, 10, null), delete)))
+                .isEqualTo(2);
     }
 }

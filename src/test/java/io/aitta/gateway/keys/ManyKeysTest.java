@@ -98,33 +98,21 @@ class ManyKeysTest {
     }
 
     @Test
-    void a_key_that_stands_twice_is_written_in_order() {
-        kv.multiSet(multiSet(List.of("k", "other", "k"), "v"));
+    void of_a_key_that_stands_twice_the_last_entry_is_written() {
+        var writes = kv.multiSet(multiSet(List.of("k", "other", "k"), "v")).getWritesList();
+        assertThat(writes).hasSize(3).allMatch(write -> write.getVersion() > 0);
+        assertThat(writes.get(0)).isEqualTo(writes.get(2));
         assertThat(open.partitions.writes)
                 .filteredOn(write ->
                         write.operation().getSet().getKey().toStringUtf8().equals("k"))
                 .extracting(write -> write.operation().getSet().getValue().toStringUtf8())
-                .as("in one go, so that their partition keeps their order")
-                .containsExactly("v0", "v2");
+                .containsExactly("v2");
         var reads = kv.multiGet(multiGet(List.of("k", "k", "missing"))).getReadsList();
         assertThat(reads.get(0).getValue().toStringUtf8()).isEqualTo("v2");
         assertThat(reads.get(1)).isEqualTo(reads.get(0));
         assertThat(reads.get(2)).isEqualTo(KeyRead.getDefaultInstance());
         var deletes = kv.multiDelete(multiDelete("k", "missing", "k")).getDeletesList();
         assertThat(deletes).extracting(KeyDelete::getExisted).containsExactly(true, false, false);
-    }
-
-    @Test
-    void an_unknown_outcome_of_an_earlier_write_of_a_key_says_nothing_of_a_later_one() {
-        open.partitions.onWrite = (partition, operation) ->
-                operation.getSet().getValue().toStringUtf8().equals("v0")
-                        ? CompletableFuture.completedFuture(new WriteAnswer.Unknown("timed out"))
-                        : null;
-        var writes = kv.multiSet(multiSet(List.of("k", "k"), "v")).getWritesList();
-        assertThat(writes.get(0).getError().getKind()).isEqualTo(KeyError.Kind.KIND_OUTCOME_UNKNOWN);
-        assertThat(writes.get(1).getVersion()).isPositive();
-        assertThat(kv.multiGet(multiGet(List.of("k"))).getReads(0).getValue().toStringUtf8())
-                .isEqualTo("v1");
     }
 
     @Test

@@ -128,20 +128,26 @@ class TagRangeTest {
     }
 
     @Test
-    void itsWritesTakeNoPlaceInTheSessionAndAreAcknowledgedAsAskedFor() {
+    void itsWritesTakeNoPlaceInTheSession() {
         set("{42}", "v");
         var session = Session.newBuilder()
                 .setClientId(ByteString.copyFrom(new byte[16]))
                 .setSequence(9);
         removed(tagged(KeyRange.newBuilder())
+                .setHeader(RequestHeader.newBuilder().setSession(session)));
+        assertThat(keys()).isEmpty();
+        assertThat(partitions.writes).singleElement().matches(write -> !write.operation()
+                .hasSession());
+    }
+
+    @Test
+    void itsWritesAreAcknowledgedAsAskedFor() {
+        set("{42}", "v");
+        removed(tagged(KeyRange.newBuilder())
                 .setHeader(RequestHeader.newBuilder()
-                        .setSession(session)
                         .setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST)));
         assertThat(keys()).isEmpty();
-        assertThat(partitions.writes).hasSize(1).allSatisfy(write -> {
-            assertThat(write.operation().hasSession()).isFalse();
-            assertThat(write.acknowledgement()).isEqualTo(Acknowledgement.FAST);
-        });
+        assertThat(partitions.writes).singleElement().matches(write -> write.acknowledgement() == Acknowledgement.FAST);
     }
 
     @Test

@@ -1,0 +1,293 @@
+package io.aitta.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.Refused;
+import io.aitta.config.GrpcSettings;
+import io.aitta.config.LimitSettings;
+import io.aitta.core.PartitionId;
+import io.aitta.core.kv.Operations;
+import io.aitta.core.kv.SessionTable;
+import io.aitta.gateway.Eventually;
+import io.aitta.gateway.FakeTopology;
+import io.aitta.gateway.OpenServer;
+import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.RequestHeader;
+import io.aitta.proto.v1.Session;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.security.AuditLog;
+import io.aitta.security.Protection;
+import io.aitta.security.Quotas;
+import io.aitta.security.TokenAccess;
+import io.aitta.security.TokenFile;
+import io.aitta.security.Tokens;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The real client, gRPC server, Applier and SessionTable, with the limits of reference.conf and one partition. */
+@Timeout(90)
+class WriteLimitsTest {
+    private static final GrpcSettings GRPC =
+            new GrpcSettings(0, Duration.ofSeconds(5), Duration.ofSeconds(60), Duration.ofMinutes(2), 9 << 20);
+    private static final PartitionId PARTITION = new PartitionId("default", 1, 0);
+
+    private static final WriteAnswer OVERLOADED =
+            new WriteAnswer.Refused(new PartitionAccess.Refusal(PartitionAccess.Reason.OVERLOADED, "full"));
+
+    /** Three times the outcomes that a partition keeps for one session. */
+    private static final int BURST = 3 * 4_096;
+
+    private OpenServer open;
+    private AittaClient client;
+
+    private static LimitSettings limits(int pipelineStreams) {
+        return new LimitSettings(
+                1024, 512 << 10, 10_000, 8 << 20, 8 << 20, 4096, 64 << 20, 16_384, pipelineStreams, 1024, 2 << 20);
+    }
+
+    private AittaClient.Builder serve(int pipelineStreams, Protection protection) {
+        open = new OpenServer(GRPC, limits(pipelineStreams), protection);
+        String endpoint = "127.0.0.1:" + open.server.address().getPort();
+        var topology = FakeTopology.of(4, "default", 1).toBuilder();
+        topology.getNodesBuilderList().forEach(node -> node.setGrpcEndpoint(endpoint));
+        open.topology.publish(topology.build());
+        return AittaClient.builder().endpoints(endpoint);
+    }
+
+    private AittaTable table(boolean pipelining) {
+        client = serve(16_384, Protection.NONE).pipelining(pipelining).build();
+        var table = client.table("default").withDeadline(Duration.ofSeconds(60));
+        table.get("warm").await();
+        return table;
+    }
+
+    @AfterEach
+    void close() throws Exception {
+        client.close();
+        open.close();
+    }
+
+    @Test
+    void fastWritesAreStoredAfterADayWithoutWrites() {
+        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
+        fast.set("before", "1").await();
+        assertThat(fast.get("before").await()).isPresent();
+        open.partitions.aheadMillis = SessionTable.MAX_UNUSED_MILLIS;
+        int stored = 0;
+        for (int i = 0; i < 100; i++) {
+            fast.set("after" + i, "1").await();
+            stored += fast.get("after" + i).await().isPresent() ? 1 : 0;
+        }
+        assertThat(stored).as("stored of 100 acknowledged writes").isEqualTo(100);
+    }
+
+    @Test
+    void fastWritesAreStoredAfterManyShortClientsHaveComeAndGone() {
+        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
+        fast.set("before", "1").await();
+        otherClientsWrite(System.currentTimeMillis());
+        int stored = 0;
+        for (int i = 0; i < 100; i++) {
+            fast.set("after" + i, "1").await();
+            stored += fast.get("after" + i).await().isPresent() ? 1 : 0;
+        }
+        assertThat(stored).as("stored of 100 acknowledged writes").isEqualTo(100);
+    }
+
+    @Test
+    void aBurstOfWritesToAHealthyPartitionIsDone() {
+        var table = table(true);
+        var submitted = new CompletableFuture<Void>();
+        // The first write is answered when the loop below has ended: the caller is faster than the node.
+        open.partitions.onWrite = (partition, operation) -> {
+            submitted.join();
+            return null;
+        };
+        var writes = new ArrayList<AittaFuture<IncrementResult>>();
+        for (int i = 0; i < BURST; i++) {
+            writes.add(table.increment("n", 1));
+        }
+        submitted.complete(null);
+        var failures = new TreeMap<String, Integer>();
+        for (var write : writes) {
+            if (catchThrowable(write::await) instanceof AittaException failed) {
+                failures.merge(failed.getClass().getSimpleName() + " " + failed.reason(), 1, Integer::sum);
+            }
+        }
+        assertThat(failures).isEmpty();
+        assertThat(table.get("n").await().orElseThrow().utf8()).isEqualTo("" + BURST);
+    }
+
+    @Test
+    void aBurstOfFastWritesToAHealthyPartitionIsStored() {
+        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
+        var submitted = new CompletableFuture<Void>();
+        open.partitions.onWrite = (partition, operation) -> {
+            submitted.join();
+            return null;
+        };
+        var writes = new ArrayList<AittaFuture<IncrementResult>>();
+        for (int i = 0; i < BURST; i++) {
+            writes.add(fast.increment("n", 1));
+        }
+        submitted.complete(null);
+        writes.forEach(AittaFuture::await);
+        assertThat(fast.get("n").await().orElseThrow().utf8()).isEqualTo("" + BURST);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aRequestThatIsTooLargeIsRefused(boolean pipelining) {
+        var table = table(pipelining).withDeadline(AittaClient.DEFAULT_DEADLINE);
+        assertThat(catchThrowable(() -> table.set("big", new byte[10 << 20]).await()))
+                .isInstanceOf(Refused.class);
+    }
+
+    @Test
+    void aRequestThatIsTooLargeDoesNotHarmOthers() {
+        client = serve(16_384, Protection.NONE).retriesPerSecond(0).build();
+        var table = client.table("default").withDeadline(Duration.ofSeconds(60));
+        // The first attempt in a process may take too long, and this client makes no second one.
+        Eventually.holds(
+                () -> assertThat(catchThrowable(table.get("warm")::await)).isNull());
+        var arrived = new CompletableFuture<Void>();
+        var answer = new CompletableFuture<WriteAnswer>();
+        open.partitions.onWrite = (partition, operation) -> {
+            var done = open.partitions.apply(partition, operation);
+            arrived.complete(null);
+            return answer.thenApply(unused -> done);
+        };
+        var small = table.set("small", "1");
+        arrived.join();
+        catchThrowable(() -> table.set("big", new byte[10 << 20]).await());
+        answer.complete(null);
+        assertThat(catchThrowable(small::await))
+                .as("the failure of the small write")
+                .isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aWriteWithAnUnknownTokenIsRefused(boolean pipelining, @TempDir Path dir) throws Exception {
+        var access = new TokenAccess(TokenFile.read(Files.write(
+                dir.resolve("tokens"), List.of(TokenFile.line("ops", Tokens.create(), TokenFile.grants("admin"))))));
+        client = serve(16_384, new Protection(access, new AuditLog(), Optional.empty(), Quotas.none()))
+                .token(Tokens.create())
+                .pipelining(pipelining)
+                .build();
+        assertThat(catchThrowable(() -> client.table("default").set("a", "1").await()))
+                .isInstanceOf(Refused.class);
+    }
+
+    @Test
+    void aNodeWithoutRoomForASessionSaysThatItIsOverloaded() {
+        client = serve(0, Protection.NONE).build();
+        var failure = AittaException.of(
+                catchThrowable(() -> client.table("default").set("a", "1").await()));
+        assertThat(open.partitions.writes).isEmpty();
+        assertThat(failure.reason()).as(failure.toString()).isEqualTo("OVERLOADED");
+    }
+
+    @Test
+    void ofTwoEntriesWithOneKeyTheLaterWinsEvenIfTheFirstMetAFullQueue() {
+        var table = table(true);
+        var first = new AtomicBoolean(true);
+        open.partitions.onWrite = (partition, operation) ->
+                first.getAndSet(false) ? CompletableFuture.<WriteAnswer>completedFuture(OVERLOADED) : null;
+        var outcomes = table.multiSet(List.of(Map.entry(utf8("k"), utf8("old")), Map.entry(utf8("k"), utf8("new"))))
+                .await();
+        assertThat(outcomes).allMatch(WriteOutcome.Written.class::isInstance);
+        assertThat(table.get("k").await().orElseThrow().utf8()).isEqualTo("new");
+    }
+
+    @Test
+    void ofManyFastWritesOnlyThoseThatWereRefusedAreSentAgain() {
+        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
+        var firstAnswers = new ConcurrentHashMap<>(
+                Map.<String, WriteAnswer>of("refused", OVERLOADED, "unknown", new WriteAnswer.Unknown("lost")));
+        open.partitions.onWrite = (partition, operation) -> Optional.ofNullable(
+                        firstAnswers.remove(operation.getSet().getKey().toStringUtf8()))
+                .map(CompletableFuture::completedFuture)
+                .orElse(null);
+        var outcomes = fast.multiSet(Stream.of("written", "refused", "unknown")
+                        .map(key -> Map.entry(utf8(key), utf8("v")))
+                        .toList())
+                .await();
+        assertThat(outcomes.subList(0, 2)).allMatch(WriteOutcome.Written.class::isInstance);
+        assertThat(((WriteOutcome.Failed) outcomes.get(2)).error()).isInstanceOf(AittaException.OutcomeUnknown.class);
+        assertThat(open.partitions.writes)
+                .extracting(write -> write.operation().getSet().getKey().toStringUtf8())
+                .containsExactly("written", "refused", "unknown", "refused");
+    }
+
+    /** Clients in other languages may send both. */
+    @Test
+    void aFastWriteWithAForgottenSessionIsRefused() {
+        table(true);
+        otherClientsWrite(System.currentTimeMillis());
+        var header = RequestHeader.newBuilder()
+                .setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST)
+                .setSession(Session.newBuilder()
+                        .setClientId(ByteString.copyFrom(new byte[16]))
+                        .setSequence(1));
+        var set = SetRequest.newBuilder().setHeader(header).setTable("default").setKey(utf8("k"));
+        assertThat(catchThrowable(() -> KvGrpc.newBlockingStub(open.channel).set(set.build())))
+                .hasMessageContaining("the session may have been forgotten");
+    }
+
+    @Test
+    void manyWritesGetANewSessionThatIsLateEnough() {
+        var table = table(true);
+        // The clocks of the other clients are 50 s ahead of this one's, which is allowed.
+        otherClientsWrite(System.currentTimeMillis() + 50_000);
+        var outcomes = table.multiSet(Map.of("a", "1")).await();
+        table.set("b", "1").await();
+        assertThat(outcomes).allMatch(WriteOutcome.Written.class::isInstance);
+    }
+
+    /** More clients than a partition remembers write once each, as runs of the command line do. */
+    private void otherClientsWrite(long startedMillis) {
+        open.partitions.aheadMillis += 1;
+        for (int i = 0; i < 1025; i++) {
+            var stamp = SessionStamp.newBuilder()
+                    .setClientId(utf8("other" + i))
+                    .setSequence(1)
+                    .setAcknowledgedBelow(1)
+                    .setStartedMillis(startedMillis)
+                    .build();
+            open.partitions
+                    .write(
+                            PARTITION,
+                            Operations.set(utf8("x"), utf8("1"), stamp),
+                            PartitionAccess.Acknowledgement.QUORUM,
+                            0)
+                    .toCompletableFuture()
+                    .join();
+        }
+    }
+
+    private static ByteString utf8(String text) {
+        return ByteString.copyFromUtf8(text);
+    }
+}

@@ -65,7 +65,10 @@ final class CallBatch {
         }
     }
 
-    /** Requests of one kind for one partition, with the same deadline. */
+    /**
+     * Requests of one kind for one partition. They have the deadline of the first, which is at most 1 % earlier than their
+     * own. Equal deadlines are rare, because clients send the time that is left.
+     */
     private final class Group {
         private final PartitionRequest<?> first;
         private final long deadlineNanos;
@@ -78,7 +81,8 @@ final class CallBatch {
         }
 
         boolean takes(PartitionRequest<?> request, Call call) {
-            return call.deadlineNanos() == deadlineNanos && request.mayJoin(first);
+            long later = call.deadlineNanos() - deadlineNanos;
+            return (later == 0 || later > 0 && later <= call.remainingNanos() / 100) && request.mayJoin(first);
         }
 
         void begin() {

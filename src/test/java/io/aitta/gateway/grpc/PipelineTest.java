@@ -167,6 +167,20 @@ class PipelineTest {
     }
 
     @Test
+    void calls_with_nearly_the_same_deadline_go_to_their_partition_together() {
+        var session = new Session();
+        session.send(IntStream.of(20_000, 20_001, 21_000, 20_999)
+                .mapToObj(millis ->
+                        set(millis, "k").toBuilder().setTimeoutMillis(millis).build())
+                .toArray(PipelineCall[]::new));
+        session.answers(4);
+        long first = open.partitions.writes.element().deadlineNanos();
+        assertThat(open.partitions.writes)
+                .extracting(write -> TimeUnit.NANOSECONDS.toMillis(write.deadlineNanos() - first))
+                .containsExactly(0L, 0L, 1_000L, 999L);
+    }
+
+    @Test
     void a_session_with_as_many_calls_as_it_may_have_is_not_read_from_until_one_is_answered() {
         holdWrites();
         var session = new Session();

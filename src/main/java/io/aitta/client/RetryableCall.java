@@ -62,7 +62,8 @@ abstract class RetryableCall<Q, R, T> {
     RetryableCall(TableScope scope, MethodDescriptor<Q, R> method, ByteString key, Message.Builder request) {
         this.method = method;
         this.fields = KvMethod.of(method);
-        this.request = request.setField(fields.table(), scope.table());
+        this.request = request;
+        fields.table().set(request, scope.table());
         this.place = new Place(scope.table(), key.toByteArray());
         this.acknowledgement = scope.acknowledgement();
         if (fields.consistency() == null) {
@@ -90,14 +91,14 @@ abstract class RetryableCall<Q, R, T> {
     @SuppressWarnings("unchecked")
     final Q request(RequestHeader header) {
         if (fields != null) {
-            request.setField(fields.header(), header);
+            fields.header().set(request, header);
         }
         return (Q) request.build();
     }
 
     /** Returns null if the reply has no header. */
     final ResponseHeader header(R reply) {
-        return fields == null ? null : (ResponseHeader) ((Message) reply).getField(fields.responseHeader());
+        return fields == null ? null : (ResponseHeader) fields.responseHeader().get((Message) reply);
     }
 
     /**

@@ -1,13 +1,13 @@
 package io.aitta.client.transport;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineAnswer;
 import io.aitta.proto.v1.PipelineCall;
 import io.grpc.MethodDescriptor;
-import io.grpc.protobuf.ProtoMethodDescriptorSupplier;
-import java.util.IdentityHashMap;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The fields of one method of {@code aitta.v1.Kv} that the client sets and reads in the same way for every method.
@@ -18,38 +18,41 @@ import java.util.Map;
  * @param answer the field of {@link PipelineAnswer} for the response; null if {@code call} is null
  */
 public record KvMethod(
-        FieldDescriptor header,
-        FieldDescriptor table,
+        ProtoField header,
+        ProtoField table,
         FieldDescriptor consistency,
         FieldDescriptor maxStaleness,
-        FieldDescriptor responseHeader,
-        FieldDescriptor call,
-        FieldDescriptor answer) {
-    private static final Map<MethodDescriptor<?, ?>, KvMethod> ALL = new IdentityHashMap<>();
-
-    static {
-        for (MethodDescriptor<?, ?> method : KvGrpc.getServiceDescriptor().getMethods()) {
-            var schema = ((ProtoMethodDescriptorSupplier) method.getSchemaDescriptor()).getMethodDescriptor();
-            var request = schema.getInputType();
-            var call = PipelineCall.getDescriptor().getFields().stream()
-                    .filter(field -> field.getJsonName().equalsIgnoreCase(method.getBareMethodName()))
-                    .findFirst();
-            ALL.put(
-                    method,
-                    new KvMethod(
-                            request.findFieldByName("header"),
-                            request.findFieldByName("table"),
-                            request.findFieldByName("consistency"),
-                            request.findFieldByName("max_staleness_millis"),
-                            schema.getOutputType().findFieldByName("header"),
-                            call.orElse(null),
-                            call.map(field -> PipelineAnswer.getDescriptor().findFieldByName(field.getName()))
-                                    .orElse(null)));
-        }
-    }
+        ProtoField responseHeader,
+        ProtoField call,
+        ProtoField answer) {
+    private static final Map<MethodDescriptor<?, ?>, KvMethod> ALL = new ConcurrentHashMap<>();
 
     /** Returns null for a method of another service. */
     public static KvMethod of(MethodDescriptor<?, ?> method) {
-        return ALL.get(method);
+        KvMethod known = ALL.get(method);
+        return known != null || !KvGrpc.SERVICE_NAME.equals(method.getServiceName())
+                ? known
+                : ALL.computeIfAbsent(method, KvMethod::find);
+    }
+
+    private static KvMethod find(MethodDescriptor<?, ?> method) {
+        var request = prototype(method.getRequestMarshaller());
+        String name = PipelineCall.getDescriptor().getFields().stream()
+                .filter(field -> field.getJsonName().equalsIgnoreCase(method.getBareMethodName()))
+                .map(FieldDescriptor::getName)
+                .findFirst()
+                .orElse("");
+        return new KvMethod(
+                ProtoField.of(request, "header"),
+                ProtoField.of(request, "table"),
+                request.getDescriptorForType().findFieldByName("consistency"),
+                request.getDescriptorForType().findFieldByName("max_staleness_millis"),
+                ProtoField.of(prototype(method.getResponseMarshaller()), "header"),
+                ProtoField.of(PipelineCall.getDefaultInstance(), name),
+                ProtoField.of(PipelineAnswer.getDefaultInstance(), name));
+    }
+
+    private static Message prototype(MethodDescriptor.Marshaller<?> marshaller) {
+        return (Message) ((MethodDescriptor.PrototypeMarshaller<?>) marshaller).getMessagePrototype();
     }
 }

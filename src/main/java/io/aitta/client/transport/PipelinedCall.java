@@ -29,7 +29,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     PipelineCall message(long id, long nowNanos) {
         long millis = Math.max(1, (deadlineNanos - nowNanos + 999_999) / 1_000_000);
         var call = PipelineCall.newBuilder().setId(id).setTimeoutMillis((int) Math.min(millis, Integer.MAX_VALUE));
-        call.setField(method.call(), request);
+        method.call().set(call, request);
         return call.build();
     }
 
@@ -40,8 +40,8 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     /** The answer's field for a method has the response type of that method, so that the cast is safe. */
     @SuppressWarnings("unchecked")
     void answered(PipelineAnswer answer) {
-        if (answer.getResponseCase().getNumber() == method.answer().getNumber()) {
-            complete((R) answer.getField(method.answer()));
+        if (answer.getResponseCase().getNumber() == method.answer().number()) {
+            complete((R) method.answer().get(answer));
         } else if (answer.hasError()) {
             completeExceptionally(Failures.of(answer.getError(), changes, node, null));
         } else {

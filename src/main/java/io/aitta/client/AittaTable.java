@@ -35,6 +35,7 @@ import java.util.stream.Stream;
  *
  * <p>Every call returns an {@link AittaFuture} immediately; {@link AittaFuture#await} waits for the answer. A write is answered
  * when a majority of the replicas has forced it to disk. It is applied once, even if it had to be sent several times.
+ * {@link Acknowledgement#FAST} promises less.
  */
 public final class AittaTable {
     private static final MultiWriteCall.Outcomes<MultiSetResponse, WriteOutcome> WRITE_OUTCOMES =
@@ -315,12 +316,17 @@ public final class AittaTable {
      */
     public AittaFuture<Void> deleteRange(KeyRange range) {
         var request = DeleteRangeRequest.newBuilder().setRange(range.toProto());
-        return scope.begin(KvGrpc.getDeleteRangeMethod(), range, request, reply -> null);
+        return inSession().begin(KvGrpc.getDeleteRangeMethod(), range, request, reply -> null);
     }
 
     /** Removes all keys of the table: atomic within each partition, not over all of them. */
     public AittaFuture<Void> flush() {
-        return scope.begin(KvGrpc.getFlushMethod(), KeyRange.all(), FlushRequest.newBuilder(), reply -> null);
+        return inSession().begin(KvGrpc.getFlushMethod(), KeyRange.all(), FlushRequest.newBuilder(), reply -> null);
+    }
+
+    /** Only with a session can a write to several partitions be completed after some of them have refused it. */
+    private TableScope inSession() {
+        return scope.withAcknowledgement(Acknowledgement.QUORUM);
     }
 
     /**

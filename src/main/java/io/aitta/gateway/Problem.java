@@ -145,8 +145,17 @@ public final class Problem extends RuntimeException {
 
     /** Adds the id of the request, by which it is found in the node's log. */
     public Problem ofRequest(String id) {
+        return and("request_id", id);
+    }
+
+    /** Adds how many calls a streaming session has read before this error has ended it. */
+    public Problem afterCalls(long read) {
+        return and("calls_read", Long.toString(read));
+    }
+
+    private Problem and(String key, String value) {
         var facts = new HashMap<>(metadata);
-        facts.put("request_id", id);
+        facts.put(key, value);
         return with(facts);
     }
 

@@ -10,7 +10,6 @@ import io.aitta.config.LimitSettings;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.kv.SessionTable;
-import io.aitta.gateway.Eventually;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.partition.PartitionAccess;
@@ -166,25 +165,15 @@ class WriteLimitsTest {
 
     @Test
     void aRequestThatIsTooLargeDoesNotHarmOthers() {
-        client = serve(16_384, Protection.NONE).retriesPerSecond(0).build();
-        var table = client.table("default").withDeadline(Duration.ofSeconds(60));
-        // The first attempt in a process may take too long, and this client makes no second one.
-        Eventually.holds(
-                () -> assertThat(catchThrowable(table.get("warm")::await)).isNull());
-        var arrived = new CompletableFuture<Void>();
-        var answer = new CompletableFuture<WriteAnswer>();
-        open.partitions.onWrite = (partition, operation) -> {
-            var done = open.partitions.apply(partition, operation);
-            arrived.complete(null);
-            return answer.thenApply(unused -> done);
-        };
-        var small = table.set("small", "1");
-        arrived.join();
-        catchThrowable(() -> table.set("big", new byte[10 << 20]).await());
-        answer.complete(null);
-        assertThat(catchThrowable(small::await))
-                .as("the failure of the small write")
-                .isNull();
+        // These writes are not sent again if their answers are lost.
+        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
+        var before = fast.increment("n", 1);
+        var big = fast.set("big", new byte[10 << 20]);
+        var after = fast.increment("n", 1);
+        assertThat(catchThrowable(big::await)).isInstanceOf(Refused.class);
+        before.await();
+        after.await();
+        assertThat(fast.get("n").await().orElseThrow().utf8()).isEqualTo("2");
     }
 
     @ParameterizedTest
@@ -202,7 +191,7 @@ class WriteLimitsTest {
 
     @Test
     void aNodeWithoutRoomForASessionSaysThatItIsOverloaded() {
-        client = serve(0, Protection.NONE).build();
+        client = serve(0, Protection.NONE).retriesPerSecond(1).build();
         var failure = AittaException.of(
                 catchThrowable(() -> client.table("default").set("a", "1").await()));
         assertThat(open.partitions.writes).isEmpty();
@@ -239,6 +228,27 @@ class WriteLimitsTest {
         assertThat(open.partitions.writes)
                 .extracting(write -> write.operation().getSet().getKey().toStringUtf8())
                 .containsExactly("written", "refused", "unknown", "refused");
+    }
+
+    @Test
+    void aFastFlushGoesOnAfterARefusalThatMayHaveLeftItHalfDone() {
+        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
+        var first = new AtomicBoolean(true);
+        open.partitions.onWrite = (partition, operation) ->
+                first.getAndSet(false) ? CompletableFuture.completedFuture(new WriteAnswer.Unknown("lost")) : null;
+        fast.flush().await();
+        assertThat(open.partitions.writes).hasSize(2).allMatch(write -> write.operation()
+                .hasSession());
+    }
+
+    @Test
+    void aLaterWriteOfAKeyDoesNotOvertakeALargeOne() {
+        var table = table(true);
+        String large = "x".repeat(500_000);
+        var first = table.multiSet(Map.of("k", "old", "a", large, "b", large, "c", large));
+        table.set("k", "new").await();
+        first.await();
+        assertThat(table.get("k").await().orElseThrow().utf8()).isEqualTo("new");
     }
 
     /** Clients in other languages may send both. */

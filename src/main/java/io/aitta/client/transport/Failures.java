@@ -17,7 +17,6 @@ import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
 import java.security.cert.CertificateExpiredException;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -28,9 +27,6 @@ public final class Failures {
     private static final String OUTCOME_UNKNOWN = "OUTCOME_UNKNOWN";
     /** Temporary refusals. A retry can succeed: the queue gets shorter, or the retry acknowledges earlier answers. */
     private static final Set<String> TEMPORARY = Set.of("OVERLOADED", "SESSION_FULL");
-
-    /** The reasons for which a node ends a streaming session only at its beginning. */
-    private static final Set<String> BEFORE_ANY_CALL = Set.of("NO_TOKEN", "UNKNOWN_TOKEN", "OVERLOADED");
 
     private Failures() {}
 
@@ -82,16 +78,8 @@ public final class Failures {
                         : cause);
     }
 
-    /** Returns the error with which a node has refused a streaming session before it read any call; empty for other ends. */
-    static Optional<Refused> refusalOfSession(Status status, Metadata trailers, Endpoint node) {
-        return of(status, trailers, true, true, node) instanceof Refused refused
-                        && BEFORE_ANY_CALL.contains(refused.reason())
-                ? Optional.of(refused)
-                : Optional.empty();
-    }
-
     /** Converts the error of a single call, with the details of its google.rpc.Status. */
-    private static CallError error(Status status, Metadata trailers) {
+    static CallError error(Status status, Metadata trailers) {
         var plain = CallError.newBuilder().setCode(status.getCode().value());
         if (status.getDescription() != null) {
             plain.setMessage(status.getDescription());

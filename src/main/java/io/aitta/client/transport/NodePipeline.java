@@ -2,6 +2,7 @@ package io.aitta.client.transport;
 
 import io.aitta.client.AittaException.Refused;
 import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineAnswer;
 import io.aitta.proto.v1.PipelineRequest;
@@ -14,14 +15,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 
 /**
  * The streaming session with one node. The first call opens it, and so does the first call after it broke. If no other call is
@@ -157,6 +156,20 @@ final class NodePipeline {
         return call;
     }
 
+    /**
+     * How a stream has ended.
+     *
+     * @param why a text for people
+     * @param callsRead the node has not read calls with a higher id; the maximum if that is not known
+     */
+    private record Ending(CallError error, String why, long callsRead) {
+        static Ending of(Status status, Metadata trailers) {
+            CallError error = Failures.error(status, trailers);
+            String read = error.getMetadataOrDefault("calls_read", "");
+            return new Ending(error, Failures.whyEnded(status), read.isEmpty() ? Long.MAX_VALUE : Long.parseLong(read));
+        }
+    }
+
     /** One stream of the session. A new one takes its place when it ends. */
     private final class Session extends ClientCall.Listener<PipelineResponse> {
         /** The calls in flight, by id. */
@@ -169,8 +182,8 @@ final class NodePipeline {
         /** The id of the last call that was sent; 0: none. Only the writer changes it. */
         private volatile long lastId;
 
-        /** Fails a call that was given to the stream; null until the stream has ended. */
-        private volatile Consumer<PipelinedCall<?, ?>> ending;
+        /** Null until the stream has ended. */
+        private volatile Ending ending;
 
         void start() {
             stream.start(this, new Metadata());
@@ -240,25 +253,15 @@ final class NodePipeline {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            String why = Failures.whyEnded(status);
-            Optional<Refused> refusal = Failures.refusalOfSession(status, trailers, node);
-            if (refusal.isPresent()) {
-                ending = call -> call.completeExceptionally(refusal.get());
-            } else if (connected.get()) {
-                ending = call -> call.lost("CONNECTION_LOST", "broke off before it answered: " + why);
-            } else {
-                ending = call -> call.notSent(why);
+            ending = Ending.of(status, trailers);
+            if (!connected.get()) {
                 // Otherwise the channel would wait for up to two minutes before it connects again.
                 transport.channel(node).resetConnectBackoff();
             }
             endAll();
             if (lastId == 0) {
                 for (var call = takeWaiting(); call != null; call = takeWaiting()) {
-                    if (refusal.isPresent()) {
-                        ending.accept(call);
-                    } else {
-                        call.notSent(why);
-                    }
+                    end(call, 1, false);
                 }
             }
             write();
@@ -268,8 +271,18 @@ final class NodePipeline {
             for (Long id : calls.keySet()) {
                 PipelinedCall<?, ?> call = calls.remove(id);
                 if (call != null) {
-                    ending.accept(call);
+                    end(call, id, connected.get());
                 }
+            }
+        }
+
+        private void end(PipelinedCall<?, ?> call, long id, boolean isSent) {
+            if (id > ending.callsRead()) {
+                call.notRead(ending.error());
+            } else if (isSent) {
+                call.lost("CONNECTION_LOST", "broke off before it answered: " + ending.why());
+            } else {
+                call.notSent(ending.why());
             }
         }
     }

@@ -1,8 +1,10 @@
 package io.aitta.client.transport;
 
+import com.google.protobuf.Message;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.PipelineAnswer;
 import io.aitta.proto.v1.PipelineCall;
 import java.util.concurrent.CompletableFuture;
@@ -52,6 +54,16 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     /** Fails a call that was never sent. */
     void notSent(String why) {
         completeExceptionally(new Unavailable("UNREACHABLE", "node " + node + " cannot be reached: " + why));
+    }
+
+    /** Fails a call that the node had not read when it ended the session with this error. */
+    void notRead(CallError error) {
+        boolean isOfAnother = error.getReason().equals("MESSAGE_TOO_LARGE")
+                && ((Message) request).getSerializedSize() <= Long.parseLong(error.getMetadataOrDefault("limit", "0"));
+        completeExceptionally(
+                isOfAnother
+                        ? new Unavailable(error.getReason(), "node " + node + " has refused a message with other calls")
+                        : Failures.of(error, false, node, null));
     }
 
     /** Fails a call that was sent and will not be answered. */

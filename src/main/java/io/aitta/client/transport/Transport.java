@@ -1,6 +1,5 @@
 package io.aitta.client.transport;
 
-import com.google.protobuf.Message;
 import io.aitta.client.AittaException;
 import io.aitta.client.Endpoint;
 import io.grpc.Attributes;
@@ -39,9 +38,6 @@ public final class Transport implements AutoCloseable {
     private static final int CONNECT_TIMEOUT_MILLIS = 500;
     /** About half of the 1,024 that a node allows. Beyond that limit a new stream would wait for another to end. */
     private static final int STREAMS_PER_CONNECTION = 500;
-    /** Larger requests are sent alone. A node that finds a message too large ends its stream, with all calls on it. */
-    private static final int PIPELINED_BYTES = 1 << 20;
-
     /** The interval at which calls in streaming sessions are checked for their deadlines. */
     private static final long SWEEP_MILLIS = 20;
 
@@ -81,9 +77,7 @@ public final class Transport implements AutoCloseable {
     public <Q, R> CompletionStage<R> call(
             Endpoint node, MethodDescriptor<Q, R> method, Q request, Duration timeout, boolean changes) {
         KvMethod pipelined = pipelining ? KvMethod.of(method) : null;
-        if (pipelined == null
-                || pipelined.call() == null
-                || ((Message) request).getSerializedSize() > PIPELINED_BYTES) {
+        if (pipelined == null || pipelined.call() == null) {
             return callAlone(node, method, request, timeout, changes);
         }
         long deadlineNanos = System.nanoTime() + timeout.toNanos();

@@ -33,9 +33,9 @@ import org.apache.pekko.stream.stage.GraphStageLogic;
  * and about {@code pipeline-bytes} bytes of calls and answers. At these limits it reads nothing more: back-pressure for
  * slow clients and slow partitions.
  *
- * <p>It ends when the client has closed its side and has all answers, when a message does not decode, or when the node
- * stops and the calls in progress are answered. If the client cancels it, calls in progress continue, and their answers
- * are dropped.
+ * <p>It ends when the client has closed its side and has all answers, or when a message does not decode. If a message is
+ * too large or the node stops, it ends when the calls in progress are answered. If the client cancels it, calls in progress
+ * continue, and their answers are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
     /** The maximum number of calls that begin together. Between two such groups the size of the answers is checked. */
@@ -98,7 +98,10 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         /** Null if this session was refused. */
         private Admission.Ticket ticket;
 
-        private boolean stopping;
+        /** The number of calls that were read. */
+        private long read;
+        /** The error with which the stream ends when all calls are answered; null if there is none. */
+        private Problem ending;
         /** Set when the stream has ended, so that no answer can be sent. */
         private volatile boolean ended;
 
@@ -111,7 +114,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                         var calls = new CallReader(grab(in));
                         rest = calls.hasNext() ? calls : null;
                     } catch (Problem garbage) {
-                        failStage(garbage);
+                        end(garbage);
                         return;
                     }
                     proceed();
@@ -120,6 +123,16 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                 @Override
                 public void onUpstreamFinish() {
                     proceed();
+                }
+
+                @Override
+                public void onUpstreamFailure(Throwable failure) {
+                    if (failure instanceof Problem refused) {
+                        ending = refused;
+                        proceed();
+                    } else {
+                        failStage(failure);
+                    }
                 }
             });
             setHandler(out, new AbstractOutHandler() {
@@ -135,7 +148,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             try {
                 ticket = admission.pipeline(stop);
             } catch (Problem refused) {
-                failStage(refused);
+                end(refused);
                 return;
             }
             pull(in);
@@ -155,7 +168,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         private void stop(Boolean unused) {
-            stopping = true;
+            ending = Admission.stopping();
             proceed();
         }
 
@@ -191,7 +204,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                     sendAnswers();
                 } while (rest != null && hasRoom());
             } catch (Problem garbage) {
-                failStage(garbage);
+                end(garbage);
                 return;
             }
             if (rest == null && hasRoom() && !isClosed(in) && !hasBeenPulled(in)) {
@@ -222,6 +235,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
 
         /** @return empty if it was refused */
         private Optional<OpenedCall> open(PipelineCall request, int bytes) {
+            read++;
             held++;
             heldBytes += bytes;
             long id = request.getId();
@@ -276,11 +290,15 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             if (held > 0 || rest != null) {
                 return;
             }
-            if (stopping) {
-                failStage(Admission.stopping());
+            if (ending != null) {
+                end(ending);
             } else if (isClosed(in)) {
                 completeStage();
             }
+        }
+
+        private void end(Problem why) {
+            failStage(why.afterCalls(read));
         }
     }
 }

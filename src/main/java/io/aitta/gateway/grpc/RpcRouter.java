@@ -123,7 +123,7 @@ final class RpcRouter {
             }
             ticket = admission.request();
         } catch (Problem refused) {
-            return refused(request, error(facts, refused));
+            return refused(request, error(facts, rpc.method.isClientStreaming() ? refused.afterCalls(0) : refused));
         }
         return one(rpc, request, rights, call, ticket);
     }

@@ -401,18 +401,24 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
         var operations = new ArrayList<byte[]>();
         batch.forEach(write -> operations.addAll(write.operations()));
-        int sure = Batches.surelyFitting(operations);
-        for (int i = 0; i < batch.size(); i++) {
-            sure -= batch.get(i).count();
-            if (sure < 0 && batch.get(i).fast()) {
-                // It may be refused when it is applied, and its client must then know.
-                batch.set(i, batch.get(i).byQuorum());
-            }
+        if (batch.stream().anyMatch(Write::fast)) {
+            keepFastOnly(batch, Batches.surelyFitting(operations));
         }
         throttle.batchWent(now);
         proposing = batch;
         proposed++;
         local.log.tell(new ReplicaLog.Propose(Batches.encode(local.nowMillis(), operations), batch));
+    }
+
+    /** Operations after the first {@code sure} ones may be refused when they are applied, and their clients must then know. */
+    private static void keepFastOnly(List<Write> batch, int sure) {
+        int end = 0;
+        for (int i = 0; i < batch.size(); i++) {
+            end += batch.get(i).count();
+            if (end > sure) {
+                batch.set(i, batch.get(i).byQuorum());
+            }
+        }
     }
 
     private Behavior<Command> onBatchAppended() {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.LiveFiles;
+import io.aitta.core.Sizes;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
 import io.aitta.core.replication.LogIndex;
@@ -17,13 +18,17 @@ import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Real replicas at the limits of sizes and queues, and while their disks fail: a partition survives all of it. */
 class ReplicaLimitsTest extends LiveGroup {
@@ -125,6 +130,38 @@ class ReplicaLimitsTest extends LiveGroup {
         assertThat(node.read(P, "k", ReadLevel.STRONG).length - before)
                 .isPositive()
                 .isEqualTo(acknowledged);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aFastWriteThatNeedsTheOldValueIsNotAcknowledgedAndThenRefused(boolean delete) {
+        int valueBytes = 256 << 10;
+        int keys = Sizes.ENTRY_READS / valueBytes + 6;
+        start(Statuses.N1);
+        var node = nodes.get(0);
+        var operations = new ArrayList<byte[]>();
+        for (int i = 0; i < keys; i++) {
+            node.write(P, "k" + i, new byte[valueBytes]);
+            var key = ByteString.copyFromUtf8("k" + i);
+            operations.add(
+                    delete
+                            ? Operations.delete(key, null, true, null)
+                            : Operations.set(key, ByteString.copyFromUtf8("new"), 0, null, true, null));
+        }
+        var answers = new ConcurrentHashMap<Integer, WriteAnswer>();
+        node.router.writeAll(
+                P, operations, Acknowledgement.FAST, System.nanoTime() + TimeUnit.SECONDS.toNanos(20), answers::put);
+        node.await("all are answered", () -> answers.size() == keys);
+        node.write(P, "later", new byte[1]);
+        var dropped = IntStream.range(0, keys)
+                .filter(i -> answers.get(i) instanceof WriteAnswer.Ordered)
+                .filter(i -> {
+                    byte[] now = node.read(P, "k" + i, ReadLevel.STRONG);
+                    return now != null && now.length == valueBytes;
+                })
+                .boxed()
+                .toList();
+        assertThat(dropped).as("acknowledged, but never applied").isEmpty();
     }
 
     private static boolean isRefusal(WriteAnswer answer) {

@@ -6,6 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.Batch;
 import io.aitta.proto.record.v1.Operation;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -78,20 +79,28 @@ public final class Batches {
 
     /**
      * Counts the operations at the beginning of a batch that cannot be refused because earlier ones have used up the limits
-     * of the log entry. It is at least 1, unless there are none. Only the changes of sets and deletes are known in advance.
+     * of the log entry. It is at least 1, unless there are none. The needs of an operation are known in advance only
+     * if it is a set or a delete without the old value.
      */
     public static int surelyFitting(List<byte[]> operations) {
         long changedBytes = 0;
         int count = 0;
         while (count < operations.size() && changedBytes <= Sizes.ENTRY_CHANGES) {
             byte[] operation = operations.get(count++);
-            int kind = Operations.kindOf(operation);
-            if (kind != Operation.SET_FIELD_NUMBER && kind != Operation.DELETE_FIELD_NUMBER) {
+            if (OperationCheck.decode(UnsafeByteOperations.unsafeWrap(operation))
+                    .filter(Batches::isPlain)
+                    .isEmpty()) {
                 break;
             }
             changedBytes += operation.length + OVERHEAD_PER_CHANGE;
         }
         return count;
+    }
+
+    private static boolean isPlain(Operation operation) {
+        var oldValues = new ArrayList<ByteString>();
+        OperationKeys.forEachValueRead(operation, oldValues::add);
+        return (operation.hasSet() || operation.hasDelete()) && oldValues.isEmpty();
     }
 
     /** Whether an operation is in a batch, byte for byte. A batch that does not decode has none. */

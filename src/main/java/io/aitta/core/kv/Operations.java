@@ -14,6 +14,7 @@ import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -154,13 +155,9 @@ public final class Operations {
      * decode, because they will be refused when they are applied.
      */
     public static boolean adds(byte[] encoded) {
-        int kind = kindOf(encoded);
+        // The kind is encoded first, because session, the only other field, has a higher number.
+        int kind = encoded.length == 0 ? 0 : WireFormat.getTagFieldNumber(encoded[0]);
         return kind == Operation.TRANSACTION_FIELD_NUMBER ? transactionAdds(encoded) : adds(kind);
-    }
-
-    /** The field number of an encoded operation's kind. It comes first, because the session has a higher number. */
-    static int kindOf(byte[] encoded) {
-        return encoded.length == 0 ? 0 : WireFormat.getTagFieldNumber(encoded[0]);
     }
 
     private static boolean adds(int kind) {
@@ -185,6 +182,13 @@ public final class Operations {
         } catch (InvalidProtocolBufferException damaged) {
             return false;
         }
+    }
+
+    /** The keys that a complete operation names. The removal of a range names none. */
+    public static List<ByteString> keysOf(Operation operation) {
+        var keys = new ArrayList<ByteString>();
+        OperationKeys.forEach(operation, keys::add);
+        return keys;
     }
 
     /** @param operation without a session */

@@ -200,6 +200,8 @@ class BatchesTest {
     void nothingSurelyFitsAfterAnOperationWhoseChangesAreNotKnown() {
         var key = ByteString.copyFromUtf8("k");
         var delete = Operations.delete(key, null);
+        assertThat(Batches.surelyFitting(List.of(delete, Operations.delete(key, null, true, null), delete)))
+                .isEqualTo(2);
         assertThat(Batches.surelyFitting(List.of(delete, Operations.append(key, key, 0, 10, null), delete)))
                 .isEqualTo(2);
     }

@@ -151,7 +151,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 beginSteps();
                 writeReplies();
             } while (!isAlone && (isStalled && hasRoom() || isWaiting && runs.isEmpty()));
-            if (!isClosed(in) && !hasBeenPulled(in) && hasRoom() && next == null && !client.isClosing) {
+            if (!isClosed(in) && !hasBeenPulled(in) && hasRoom() && next == null && !isAlone && !client.isClosing) {
                 pull(in);
             }
             boolean isOver = client.isClosing || isClosed(in) && next == null;

@@ -28,6 +28,10 @@ final class Step {
         return operation.hasGet();
     }
 
+    boolean mayHaveWritten() {
+        return !isRead() && (problem == null ? !outcome.hasRefused() : problem.isOutcomeUnknown());
+    }
+
     GetOperation read() {
         return operation.getGet();
     }

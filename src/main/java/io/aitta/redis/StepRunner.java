@@ -12,11 +12,13 @@ import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 
 /**
  * Runs the steps of one partition, in groups of only reads or only writes. Redis clients do not expect to repeat commands
@@ -35,17 +37,20 @@ final class StepRunner {
             "TOO_STALE",
             "OUTCOME_UNKNOWN",
             SESSION_FULL);
-    private static final String SESSION_EXPIRED = "SESSION_EXPIRED";
+    /** Refusals that a new session avoids. A session is ahead if it began while the clock was wrong. */
+    private static final Set<String> SESSION_OVER = Set.of("SESSION_EXPIRED", "SESSION_AHEAD");
+
     private static final long FIRST_PAUSE_MILLIS = 10;
     private static final long LONGEST_PAUSE_MILLIS = 200;
 
     private final PartitionAccess partitions;
-    private final WriteStamps stamps = new WriteStamps();
+    private final WriteStamps stamps;
     private final BiConsumer<Duration, Runnable> later;
 
     /** @param later runs a task after a delay */
     StepRunner(PartitionAccess partitions, BiConsumer<Duration, Runnable> later) {
         this.partitions = partitions;
+        this.stamps = new WriteStamps(partitions::nowMillis);
         this.later = later;
     }
 
@@ -181,32 +186,42 @@ final class StepRunner {
             for (int i = 0; i < answers.length; i++) {
                 fill(steps.get(i), answers[i]);
             }
-            // A step that is sent again is done after all others, so only the last steps of the group may be sent
-            // again.
-            int from = steps.size();
-            while (from > 0 && maySendAgain(from - 1)) {
-                from--;
-            }
-            end(from);
+            var again = positionsToSendAgain();
+            IntStream.range(0, steps.size()).filter(i -> !again.get(i)).forEach(i -> session.end(numbers.get(i)));
             if (steps.stream().allMatch(Writes::isForgotten)) {
                 sessionIsForgotten();
                 return;
             }
-            if (from == steps.size()) {
+            if (again.isEmpty()) {
                 done.complete(null);
                 return;
             }
-            steps = steps.subList(from, steps.size());
-            numbers = numbers.subList(from, numbers.size());
+            steps = again.stream().mapToObj(steps::get).toList();
+            numbers = again.stream().mapToObj(numbers::get).toList();
             if (isHeldUp()) {
-                end(numbers.size());
+                numbers.forEach(session::end);
                 useSession(stamps.renewed(partition, session));
             }
-            if (from > 0) {
+            if (steps.size() < answers.length) {
                 sendRest();
             } else {
                 sendAgain();
             }
+        }
+
+        /**
+         * A step that is sent again is done after all others, so only the last steps of the group qualify. Even one whose answer
+         * was lost may have been refused, while a later one was done. So it is left out if a later one does something else with
+         * one of its keys.
+         */
+        private BitSet positionsToSendAgain() {
+            var again = new BitSet();
+            var later = new LaterWrites();
+            for (int i = steps.size() - 1; i >= 0 && maySendAgain(i); i--) {
+                var step = steps.get(i);
+                again.set(i, !step.isPerhapsDone || later.addBefore(step.operation.build()));
+            }
+            return again;
         }
 
         /** Returns false if the next step may have been done already, and this one was not. Their order would change. */
@@ -214,11 +229,7 @@ final class StepRunner {
             var step = steps.get(position);
             boolean isOvertaken =
                     !step.isPerhapsDone && position + 1 < steps.size() && steps.get(position + 1).isPerhapsDone;
-            return step.problem != null && mayTryAgain(step.problem) && !isOvertaken;
-        }
-
-        private void end(int to) {
-            numbers.subList(0, to).forEach(session::end);
+            return step.problem != null && mayTryAgain(step.problem) && !isOvertaken && !isForgotten(step);
         }
 
         /**
@@ -252,7 +263,8 @@ final class StepRunner {
         }
 
         private static boolean isForgotten(Step step) {
-            return step.outcome != null && step.outcome.getRefused().getReason().equals(SESSION_EXPIRED);
+            return step.outcome != null
+                    && SESSION_OVER.contains(step.outcome.getRefused().getReason());
         }
 
         private void fill(Step step, WriteAnswer answer) {
@@ -266,7 +278,7 @@ final class StepRunner {
                 step.problem = unknown(unknown.message());
             } else {
                 step.outcome = outcome((WriteAnswer.Done) answer);
-                if (PASSING.contains(step.outcome.getRefused().getReason())) {
+                if (PASSING.contains(step.outcome.getRefused().getReason()) || isForgotten(step)) {
                     step.problem = notDone(step, Problem.refusedByReplica(step.outcome.getRefused()));
                 }
             }

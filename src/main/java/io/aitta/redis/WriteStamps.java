@@ -7,6 +7,7 @@ import java.security.SecureRandom;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
 
 /**
  * Numbers the writes of this node's Redis clients. If the outcome of a write is unknown, the node can send it again with the
@@ -21,6 +22,13 @@ final class WriteStamps {
 
     private final Map<PartitionId, Session> sessions = new ConcurrentHashMap<>();
 
+    private final LongSupplier nowMillis;
+
+    /** @param nowMillis the time of the cluster. Partitions refuse sessions that begin much later */
+    WriteStamps(LongSupplier nowMillis) {
+        this.nowMillis = nowMillis;
+    }
+
     /** The session for new writes to a partition. */
     Session of(PartitionId partition) {
         var session = sessions.get(partition);
@@ -31,7 +39,7 @@ final class WriteStamps {
             // Most idle sessions are of tables that were dropped. Removing one at the moment of its use does no harm.
             sessions.values().removeIf(Session::isIdle);
         }
-        return sessions.computeIfAbsent(partition, id -> new Session(0));
+        return sessions.computeIfAbsent(partition, id -> new Session(nowMillis.getAsLong()));
     }
 
     /**
@@ -41,7 +49,10 @@ final class WriteStamps {
      */
     Session renewed(PartitionId partition, Session old, long notBeforeMillis) {
         return sessions.compute(
-                partition, (id, current) -> current == null || current == old ? new Session(notBeforeMillis) : current);
+                partition,
+                (id, current) -> current == null || current == old
+                        ? new Session(Math.max(nowMillis.getAsLong(), notBeforeMillis))
+                        : current);
     }
 
     /** Replaces a session that is full because one of its writes has no answer yet. */
@@ -58,11 +69,11 @@ final class WriteStamps {
 
         private long last;
 
-        private Session(long notBeforeMillis) {
+        private Session(long startedMillis) {
             var id = new byte[CLIENT_ID_BYTES];
             new SecureRandom().nextBytes(id);
             this.clientId = ByteString.copyFrom(id);
-            this.startedMillis = Math.max(System.currentTimeMillis(), notBeforeMillis);
+            this.startedMillis = startedMillis;
         }
 
         /**

@@ -1,0 +1,197 @@
+package io.aitta.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.aitta.config.RedisSettings;
+import io.aitta.core.NodeId;
+import io.aitta.core.PartitionId;
+import io.aitta.core.kv.SessionTable;
+import io.aitta.gateway.Admission;
+import io.aitta.gateway.FakeTopology;
+import io.aitta.gateway.Routing;
+import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.GetAnswer;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.security.Protection;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The real Redis port, Applier and SessionTable, with writes that are refused one by one or whose answers are lost. */
+@Timeout(60)
+class RedisWriteLimitsTest {
+    private static final WriteAnswer LOST = new WriteAnswer.Unknown("its answer was lost");
+    private static final WriteAnswer FULL = new WriteAnswer.Refused(new Refusal(Reason.OVERLOADED, "queue full"));
+    private static final WriteAnswer AWAY = new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "no majority"));
+
+    private final OpenRedisServer open = new OpenRedisServer(FakeTopology.of(3, "default", 16), Protection.NONE, 8);
+    private final RespClient client = open.client();
+    private final AtomicInteger tries = new AtomicInteger();
+
+    @AfterEach
+    void close() throws Exception {
+        client.close();
+        open.close();
+    }
+
+    /** No refusal is faked: both writes reach the Applier in their order, and only the answers are lost. */
+    @Test
+    void aWriteThatFailedUnseenIsNotDoneAfterALaterOne() {
+        client.call("SET", "k", "text");
+        open.partitions.onWrite =
+                (partition, operation) -> tries.incrementAndGet() <= 2 ? doneButLost(partition, operation) : null;
+        client.write("INCR k\r\nSET k 5\r\n");
+        var replies = List.of(client.reply(), client.reply());
+        assertThat(client.call("GET", "k")).as("after the replies " + replies).isEqualTo("5");
+    }
+
+    /** The first write had no room in its log entry, the second was done in the next. Both answers were lost. */
+    @Test
+    void aWriteThatWasRefusedUnseenIsNotDoneAfterALaterOne() {
+        open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
+            case 1 -> answer(LOST);
+            case 2 -> doneButLost(partition, operation);
+            default -> null;
+        };
+        client.write("SET k first\r\nSET k second\r\n");
+        var replies = List.of(client.reply(), client.reply());
+        assertThat(client.call("GET", "k")).as("after the replies " + replies).isEqualTo("second");
+    }
+
+    @Test
+    void aWriteThatWasDoneIsNotCalledRefusedWhenItsSessionIsForgotten() {
+        open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
+            case 1, 2 -> doneButLost(partition, operation);
+            case 3 -> {
+                // As after 1,024 other sessions. The replica's queue has room for this write, but not for the next.
+                open.partitions.aheadMillis = SessionTable.MAX_UNUSED_MILLIS + 1_000;
+                yield null;
+            }
+            case 4 -> answer(FULL);
+            default -> null;
+        };
+        client.write("INCR {t}a\r\nINCR {t}b\r\n");
+        var replies = List.of(client.reply(), client.reply());
+        assertThat(client.call("GET", "{t}a")).isEqualTo("1");
+        assertThat(replies.get(0).toString()).as("of " + replies).matches("1|-UNKNOWN.*");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aCommandThatWasDoneInPartIsNotCalledRefused(boolean isLost) {
+        open.partitions.onWrite = (partition, operation) -> {
+            if (operation.getSet().getKey().toStringUtf8().equals("a")) {
+                return answer(AWAY);
+            }
+            return isLost ? doneButLost(partition, operation) : null;
+        };
+        var reply = client.call("MSET", "a", "1", "b", "2");
+        assertThat(client.call("GET", "b")).isEqualTo("2");
+        assertThat((String) reply).startsWith("-UNKNOWN");
+    }
+
+    /** This node's clock is two minutes ahead of the others. PartitionAccess.nowMillis() knows the right time. */
+    @Test
+    void aNodeWhoseClockIsAheadStillWrites() {
+        open.partitions.aheadMillis = -120_000;
+        var replies = List.of(client.call("SET", "a", "1"), client.call("SET", "a", "1"));
+        long sessions = open.partitions.writes.stream()
+                .map(write -> write.operation().getSession().getClientId())
+                .distinct()
+                .count();
+        assertThat(replies).as("sent in " + sessions + " session(s)").containsOnly("OK");
+    }
+
+    @Test
+    void aSessionThatBeganWhileTheClockWasAheadIsReplaced() {
+        open.partitions.aheadMillis = 120_000;
+        open.partitions.onWrite = (partition, operation) -> {
+            open.partitions.aheadMillis = 0;
+            return null;
+        };
+        assertThat(client.call("SET", "a", "1")).isEqualTo("OK");
+    }
+
+    @Test
+    void writesWhoseOrderDoesNotMatterAreSentAgain() {
+        open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
+            case 1, 2, 3, 4 -> doneButLost(partition, operation);
+            default -> null;
+        };
+        client.write("INCR {t}n\r\nSET {t}k 1\r\nINCR {t}n\r\nSET {t}k 2\r\n");
+        assertThat(client.reply()).isEqualTo(1L);
+        assertThat((String) client.reply()).startsWith("-UNKNOWN");
+        assertThat(List.of(client.reply(), client.reply())).containsExactly(2L, "OK");
+    }
+
+    /** WATCH runs alone, so the commands after it are not decoded, and not counted. */
+    @Test
+    void aConnectionIsNotReadWithoutLimitWhileACommandWaits() throws Exception {
+        var read = new CompletableFuture<GetAnswer>();
+        var server = RedisServer.open(
+                        open.system,
+                        "127.0.0.1",
+                        new RedisSettings(true, 0, 8),
+                        Protection.NONE,
+                        new RedisServer.NodeServices(
+                                new NodeId("n1"),
+                                access((proxy, method, arguments) ->
+                                        method.getName().equals("get")
+                                                ? read
+                                                : method.invoke(open.partitions, arguments)),
+                                new Routing(open.topology),
+                                new Admission(OpenRedisServer.LIMITS),
+                                open.metrics,
+                                Duration.ofSeconds(5),
+                                Duration.ofMinutes(2)))
+                .toCompletableFuture()
+                .join();
+        var megabytes = new AtomicInteger();
+        try (var flooding = new RespClient(server.address())) {
+            flooding.send("WATCH", "k");
+            String value = "x".repeat(1 << 18);
+            var sent = CompletableFuture.runAsync(() -> {
+                while (megabytes.get() < 64) {
+                    for (int i = 0; i < 4; i++) {
+                        flooding.send("SET", "k", value);
+                    }
+                    megabytes.incrementAndGet();
+                }
+            });
+            var ended = catchThrowable(() -> sent.get(2, TimeUnit.SECONDS));
+            assertThat(megabytes.get()).as("MiB taken from the client").isLessThan(48);
+            assertThat(ended).isInstanceOf(TimeoutException.class);
+        } finally {
+            server.close(Duration.ofMillis(100)).toCompletableFuture().get(10, TimeUnit.SECONDS);
+        }
+    }
+
+    private static PartitionAccess access(InvocationHandler handler) {
+        return (PartitionAccess) Proxy.newProxyInstance(
+                PartitionAccess.class.getClassLoader(), new Class<?>[] {PartitionAccess.class}, handler);
+    }
+
+    private CompletionStage<WriteAnswer> doneButLost(PartitionId partition, Operation operation) {
+        open.partitions.apply(partition, operation);
+        return answer(LOST);
+    }
+
+    private static CompletionStage<WriteAnswer> answer(WriteAnswer answer) {
+        return CompletableFuture.completedFuture(answer);
+    }
+}

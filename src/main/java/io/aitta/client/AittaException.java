@@ -53,7 +53,7 @@ public abstract sealed class AittaException extends RuntimeException {
      * Returns the error of the whole call if this is the error of its last attempt and an earlier one was not answered. The
      * outcome is then unknown, unless the earlier attempt must have failed in the same way.
      */
-    final AittaException afterLostTry() {
+    public final AittaException afterLostTry() {
         return this instanceof OutcomeUnknown || this instanceof Refused refused && refused.isForGood()
                 ? this
                 : new OutcomeUnknown("an earlier try was not answered, and the last one failed: " + getMessage(), this);

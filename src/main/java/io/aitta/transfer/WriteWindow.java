@@ -19,6 +19,8 @@ import java.util.function.Supplier;
  */
 public final class WriteWindow<T> {
     private static final long MAX_BYTES = 16L << 20;
+    private static final long FIRST_PAUSE_MILLIS = 100;
+    private static final long LAST_PAUSE_MILLIS = 500;
 
     private record Pending<T>(
             long bytes,
@@ -90,7 +92,17 @@ public final class WriteWindow<T> {
     void settleFirst() {
         Pending<T> first = pending.remove();
         pendingBytes -= first.bytes();
-        var outcome = first.outcome();
+        try {
+            settle(first);
+        } catch (InterruptedException e) {
+            pending.clear();
+            throw new OutcomeUnknown("interrupted while rows were written", e);
+        }
+    }
+
+    private void settle(Pending<T> write) throws InterruptedException {
+        var outcome = write.outcome();
+        boolean isInDoubt = false;
         for (int attempt = 1; ; attempt++) {
             T result = null;
             AittaException failure = null;
@@ -98,15 +110,19 @@ public final class WriteWindow<T> {
                 result = Waiting.await(outcome);
             } catch (AittaException e) {
                 failure = e;
-            } catch (InterruptedException e) {
-                pending.clear();
-                throw new OutcomeUnknown("interrupted while rows were written", e);
             }
             if (failure == null || attempt >= tries || failure.retryAfter().isEmpty()) {
-                first.then().accept(result, failure);
+                write.then().accept(result, failure != null && isInDoubt ? failure.afterLostTry() : failure);
                 return;
             }
-            outcome = first.write().get();
+            isInDoubt |= failure instanceof OutcomeUnknown;
+            // The client fails at once when its retry budget is used up. The first failure may be long ago.
+            if (attempt > 1) {
+                Thread.sleep(Math.max(
+                        failure.retryAfter().get().toMillis(),
+                        Math.min(LAST_PAUSE_MILLIS, FIRST_PAUSE_MILLIS << (attempt - 2))));
+            }
+            outcome = write.write().get();
         }
     }
 }

@@ -1,8 +1,12 @@
 package io.aitta.redis;
 
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.core.PartitionId;
+import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
+import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
@@ -12,13 +16,11 @@ import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
-import java.util.stream.IntStream;
 
 /**
  * Runs the steps of one partition, in groups of only reads or only writes. Redis clients do not expect to repeat commands
@@ -39,6 +41,8 @@ final class StepRunner {
             SESSION_FULL);
     /** Refusals that a new session avoids. A session is ahead if it began while the clock was wrong. */
     private static final Set<String> SESSION_OVER = Set.of("SESSION_EXPIRED", "SESSION_AHEAD");
+    /** The range of an inquiry. It has no keys, so removing it changes nothing. */
+    private static final KeySpan NO_KEYS = new KeySpan(ByteString.copyFromUtf8("?"), ByteString.copyFromUtf8("?"));
 
     private static final long FIRST_PAUSE_MILLIS = 10;
     private static final long LONGEST_PAUSE_MILLIS = 200;
@@ -148,6 +152,11 @@ final class StepRunner {
         private long acknowledgedBelow;
 
         private boolean isRenewed;
+        /**
+         * Whether the answers of several steps were lost. One of them may have been refused while a later one was done, and must
+         * then not be sent again. To find out, an inquiry is sent with the number of each step: a write that changes nothing.
+         */
+        private boolean isInquiring;
 
         Writes(List<Step> steps, long deadlineNanos) {
             super(steps.get(0).partition, deadlineNanos);
@@ -167,7 +176,14 @@ final class StepRunner {
             partitions.writeAll(partition, encoded(), Acknowledgement.QUORUM, deadlineNanos, (position, answer) -> {
                 answers[position] = answer;
                 if (missing.decrementAndGet() == 0) {
-                    take(answers);
+                    for (int i = 0; i < answers.length; i++) {
+                        fill(steps.get(i), answers[i]);
+                    }
+                    if (isInquiring) {
+                        takeInquiries();
+                    } else {
+                        take();
+                    }
                 }
             });
         }
@@ -176,52 +192,97 @@ final class StepRunner {
             acknowledgedBelow = session.acknowledgedBelow();
             var encoded = new ArrayList<byte[]>(steps.size());
             for (int i = 0; i < steps.size(); i++) {
+                var stamp = session.stamp(numbers.get(i), acknowledgedBelow);
                 encoded.add(
-                        Operations.encode(steps.get(i).operation, session.stamp(numbers.get(i), acknowledgedBelow)));
+                        isInquiring
+                                ? Operations.deleteRange(NO_KEYS, stamp)
+                                : Operations.encode(steps.get(i).operation, stamp));
             }
             return encoded;
         }
 
-        private void take(WriteAnswer[] answers) {
-            for (int i = 0; i < answers.length; i++) {
-                fill(steps.get(i), answers[i]);
+        private void take() {
+            // A step that is sent again is done after all others, so only the last steps of the group may be sent
+            // again.
+            int from = steps.size();
+            while (from > 0 && maySendAgain(from - 1)) {
+                from--;
             }
-            var again = positionsToSendAgain();
-            IntStream.range(0, steps.size()).filter(i -> !again.get(i)).forEach(i -> session.end(numbers.get(i)));
+            end(from);
             if (steps.stream().allMatch(Writes::isForgotten)) {
                 sessionIsForgotten();
                 return;
             }
-            if (again.isEmpty()) {
+            if (from == steps.size()) {
                 done.complete(null);
                 return;
             }
-            steps = again.stream().mapToObj(steps::get).toList();
-            numbers = again.stream().mapToObj(numbers::get).toList();
+            steps = steps.subList(from, steps.size());
+            numbers = numbers.subList(from, numbers.size());
             if (isHeldUp()) {
-                numbers.forEach(session::end);
+                end(numbers.size());
                 useSession(stamps.renewed(partition, session));
             }
-            if (steps.size() < answers.length) {
+            isInquiring = steps.stream().filter(step -> step.isPerhapsDone).count() > 1;
+            if (from > 0) {
                 sendRest();
             } else {
                 sendAgain();
             }
         }
 
-        /**
-         * A step that is sent again is done after all others, so only the last steps of the group qualify. Even one whose answer
-         * was lost may have been refused, while a later one was done. So it is left out if a later one does something else with
-         * one of its keys.
-         */
-        private BitSet positionsToSendAgain() {
-            var again = new BitSet();
-            var later = new LaterWrites();
-            for (int i = steps.size() - 1; i >= 0 && maySendAgain(i); i--) {
-                var step = steps.get(i);
-                again.set(i, !step.isPerhapsDone || later.addBefore(step.operation.build()));
+        private void takeInquiries() {
+            var unanswered = steps.stream()
+                    .filter(step -> step.outcome == null || isForgotten(step))
+                    .findFirst();
+            if (unanswered.isEmpty()) {
+                keepThoseInOrder();
+                isInquiring = false;
+                sendRest();
+            } else if (!isForgotten(unanswered.get()) && mayTryAgain(unanswered.get().problem)) {
+                sendAgain();
+            } else {
+                var problem = unanswered.get().problem;
+                steps.forEach(step -> step.problem = notDone(step, problem));
+                end(numbers.size());
+                done.complete(null);
             }
-            return again;
+        }
+
+        /**
+         * Ends the steps that were not done although a later one was. Those that were done stay, because sending them again
+         * fetches their outcomes.
+         */
+        private void keepThoseInOrder() {
+            int lastDone = Lists.transform(steps, Writes::wasDone).lastIndexOf(true);
+            var keptSteps = new ArrayList<Step>();
+            var keptNumbers = new ArrayList<Long>();
+            for (int i = 0; i < steps.size(); i++) {
+                var step = steps.get(i);
+                // An inquiry that was applied has taken the number, so the first attempt cannot be done any more.
+                boolean hasLostNumber = step.outcome.hasDeleteRange();
+                boolean isOvertaken = i < lastDone && !wasDone(step);
+                step.isPerhapsDone &= !hasLostNumber;
+                if (hasLostNumber || isOvertaken) {
+                    session.end(numbers.get(i));
+                }
+                if (isOvertaken) {
+                    step.problem = notDone(
+                            step,
+                            Problem.of(
+                                    ErrorReason.NO_PRIMARY, "the primary was lost, and only later writes were done"));
+                } else {
+                    keptSteps.add(step);
+                    keptNumbers.add(hasLostNumber ? session.begin() : numbers.get(i));
+                }
+            }
+            steps = keptSteps;
+            numbers = keptNumbers;
+        }
+
+        /** Whether the partition has refused an inquiry because the step has used its number. */
+        private static boolean wasDone(Step step) {
+            return step.outcome.getRefused().getReason().equals("SESSION_REUSED");
         }
 
         /** Returns false if the next step may have been done already, and this one was not. Their order would change. */
@@ -230,6 +291,10 @@ final class StepRunner {
             boolean isOvertaken =
                     !step.isPerhapsDone && position + 1 < steps.size() && steps.get(position + 1).isPerhapsDone;
             return step.problem != null && mayTryAgain(step.problem) && !isOvertaken && !isForgotten(step);
+        }
+
+        private void end(int to) {
+            numbers.subList(0, to).forEach(session::end);
         }
 
         /**

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The real Redis port, Applier and SessionTable, with writes that are refused one by one or whose answers are lost. */
@@ -127,16 +128,32 @@ class RedisWriteLimitsTest {
         assertThat(client.call("SET", "a", "1")).isEqualTo("OK");
     }
 
-    @Test
-    void writesWhoseOrderDoesNotMatterAreSentAgain() {
-        open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
-            case 1, 2, 3, 4 -> doneButLost(partition, operation);
-            default -> null;
+    /**
+     * @param done a bit for each write whose first attempt is done; the lowest is for the first write
+     * @param lostTries all answers are lost until the partition has got so many operations
+     */
+    @ParameterizedTest
+    @CsvSource({"0,3", "1,3", "2,3", "3,3", "4,3", "5,3", "6,3", "7,3", "0,6", "2,6", "3,6", "0,9", "2,9", "5,12"})
+    void whateverWasLostEachWriteIsDoneOnceAndInOrderOrSaysThatItWasNotDone(int done, int lostTries) {
+        open.partitions.onWrite = (partition, operation) -> {
+            int attempt = tries.getAndIncrement();
+            if (attempt < 3 && (done >> attempt & 1) == 0) {
+                return answer(LOST);
+            }
+            return attempt < lostTries ? doneButLost(partition, operation) : null;
         };
-        client.write("INCR {t}n\r\nSET {t}k 1\r\nINCR {t}n\r\nSET {t}k 2\r\n");
-        assertThat(client.reply()).isEqualTo(1L);
-        assertThat((String) client.reply()).startsWith("-UNKNOWN");
-        assertThat(List.of(client.reply(), client.reply())).containsExactly(2L, "OK");
+        client.write("APPEND k a\r\nAPPEND k b\r\nAPPEND k c\r\n");
+        var value = new StringBuilder();
+        for (int i = 0; i < 3; i++) {
+            boolean isOvertaken = (done >> i & 1) == 0 && done >> i > 0;
+            if (isOvertaken) {
+                assertThat((String) client.reply()).startsWith("-CLUSTERDOWN");
+            } else {
+                assertThat(client.reply())
+                        .isEqualTo((long) value.append((char) ('a' + i)).length());
+            }
+        }
+        assertThat(client.call("GET", "k")).isEqualTo(value.toString());
     }
 
     /** WATCH runs alone, so the commands after it are not decoded, and not counted. */

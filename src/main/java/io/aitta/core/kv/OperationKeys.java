@@ -112,7 +112,7 @@ final class OperationKeys {
         return (int) crc.getValue();
     }
 
-    static void forEach(Operation operation, Consumer<ByteString> action) {
+    private static void forEach(Operation operation, Consumer<ByteString> action) {
         switch (operation.getKindCase()) {
             case SET, DELETE, APPEND, INCREMENT, EXPIRE, HASH_SET, HASH_DELETE, GET -> action.accept(keyOf(operation));
             case MOVE -> {

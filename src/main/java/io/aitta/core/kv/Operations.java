@@ -14,7 +14,6 @@ import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -182,13 +181,6 @@ public final class Operations {
         } catch (InvalidProtocolBufferException damaged) {
             return false;
         }
-    }
-
-    /** The keys that a complete operation names. The removal of a range names none. */
-    public static List<ByteString> keysOf(Operation operation) {
-        var keys = new ArrayList<ByteString>();
-        OperationKeys.forEach(operation, keys::add);
-        return keys;
     }
 
     /** @param operation without a session */

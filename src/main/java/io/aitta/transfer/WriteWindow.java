@@ -3,6 +3,7 @@ package io.aitta.transfer;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import java.util.ArrayDeque;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
@@ -19,6 +20,9 @@ import java.util.function.Supplier;
  */
 public final class WriteWindow<T> {
     private static final long MAX_BYTES = 16L << 20;
+    /** The refusals that a short pause avoids. After others, every write in the window would pause in vain. */
+    private static final Set<String> TOO_FAST = Set.of("QUOTA_EXCEEDED", "OVERLOADED");
+
     private static final long FIRST_PAUSE_MILLIS = 100;
     private static final long LAST_PAUSE_MILLIS = 500;
 
@@ -117,10 +121,8 @@ public final class WriteWindow<T> {
             }
             isInDoubt |= failure instanceof OutcomeUnknown;
             // The client fails at once when its retry budget is used up. The first failure may be long ago.
-            if (attempt > 1) {
-                Thread.sleep(Math.max(
-                        failure.retryAfter().get().toMillis(),
-                        Math.min(LAST_PAUSE_MILLIS, FIRST_PAUSE_MILLIS << (attempt - 2))));
+            if (attempt > 1 && TOO_FAST.contains(failure.reason())) {
+                Thread.sleep(Math.min(LAST_PAUSE_MILLIS, FIRST_PAUSE_MILLIS << (attempt - 2)));
             }
             outcome = write.write().get();
         }

@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -64,6 +65,20 @@ class ImportLimitsTest {
     void anImportIsSlowedByAQuota(@TempDir Path dir) throws IOException {
         serve(Quotas.read(Files.writeString(dir.resolve("quotas"), "default 200 -\n")));
         assertImported(1_500);
+    }
+
+    /** With pauses, this would exceed the time limit of the test. */
+    @Test
+    void writesToAFullDiskFailWithoutPauses() {
+        var full = new AittaException.Refused(
+                AittaException.Refused.Kind.EXHAUSTED, "DISK_FULL", "full", Duration.ofSeconds(5), Map.of(), null);
+        var window = new WriteWindow<Boolean>(512, 5);
+        var errors = new ArrayList<AittaException>();
+        for (int i = 0; i < 512; i++) {
+            window.add(1, () -> CompletableFuture.failedFuture(full), (result, error) -> errors.add(error));
+        }
+        window.settle();
+        assertThat(errors).hasSize(512).containsOnly(full);
     }
 
     @Test

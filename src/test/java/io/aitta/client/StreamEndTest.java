@@ -15,10 +15,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What becomes of calls when a node ends their stream, with the real client and gRPC servers. */
 @Timeout(40)
@@ -86,10 +86,13 @@ class StreamEndTest {
                 .isEmpty();
     }
 
-    @Test
-    void aRequestAboveALoweredMessageLimitIsRefused() {
+    /** With the fields around it, a value slightly below the limit is too large as well. */
+    @ParameterizedTest
+    @ValueSource(ints = {-64, -58, 100_000})
+    void aRequestAboveALoweredMessageLimitIsRefused(int excess) {
         var table = table(1, 768 << 10).withDeadline(AittaClient.DEFAULT_DEADLINE);
-        assertThat(catchThrowable(() -> table.set("big", new byte[900 << 10]).await()))
+        assertThat(catchThrowable(
+                        () -> table.set("big", new byte[(768 << 10) + excess]).await()))
                 .isInstanceOf(AittaException.Refused.class);
     }
 }

@@ -165,15 +165,18 @@ class WriteLimitsTest {
 
     @Test
     void aRequestThatIsTooLargeDoesNotHarmOthers() {
-        // These writes are not sent again if their answers are lost.
-        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
-        var before = fast.increment("n", 1);
-        var big = fast.set("big", new byte[10 << 20]);
-        var after = fast.increment("n", 1);
+        var table = table(true);
+        var arrived = new CompletableFuture<Void>();
+        open.partitions.onWrite = (partition, operation) -> arrived.complete(null) ? new CompletableFuture<>() : null;
+        var neverAnswered = table.increment("n", 1);
+        arrived.join();
+        var big = table.set("big", new byte[10 << 20]);
+        // This write would not be sent again after an unknown outcome.
+        var after = table.withAcknowledgement(Acknowledgement.FAST).increment("n", 1);
         assertThat(catchThrowable(big::await)).isInstanceOf(Refused.class);
-        before.await();
+        neverAnswered.await();
         after.await();
-        assertThat(fast.get("n").await().orElseThrow().utf8()).isEqualTo("2");
+        assertThat(table.get("n").await().orElseThrow().utf8()).isEqualTo("2");
     }
 
     @ParameterizedTest

@@ -85,22 +85,20 @@ public final class Failures {
             plain.setMessage(status.getDescription());
         }
         var error = plain.clone();
-        var rich = StatusProto.fromStatusAndTrailers(status, trailers);
-        if (rich != null) {
-            for (Any detail : rich.getDetailsList()) {
-                try {
-                    if (detail.is(ErrorInfo.class)) {
-                        ErrorInfo info = detail.unpack(ErrorInfo.class);
-                        error.setReason(info.getReason()).putAllMetadata(info.getMetadataMap());
-                    } else if (detail.is(RetryInfo.class)) {
-                        var delay = detail.unpack(RetryInfo.class).getRetryDelay();
-                        error.setRetryMillis(Duration.ofSeconds(delay.getSeconds(), delay.getNanos())
-                                .toMillis());
-                    }
-                } catch (InvalidProtocolBufferException e) {
-                    return plain.build(); // without readable details, the code alone decides
+        try {
+            for (Any detail :
+                    StatusProto.fromStatusAndTrailers(status, trailers).getDetailsList()) {
+                if (detail.is(ErrorInfo.class)) {
+                    ErrorInfo info = detail.unpack(ErrorInfo.class);
+                    error.setReason(info.getReason()).putAllMetadata(info.getMetadataMap());
+                } else if (detail.is(RetryInfo.class)) {
+                    var delay = detail.unpack(RetryInfo.class).getRetryDelay();
+                    error.setRetryMillis(Duration.ofSeconds(delay.getSeconds(), delay.getNanos())
+                            .toMillis());
                 }
             }
+        } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
+            return plain.build(); // without readable details, the code alone decides
         }
         return error.build();
     }

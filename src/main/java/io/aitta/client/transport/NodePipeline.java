@@ -166,7 +166,10 @@ final class NodePipeline {
         static Ending of(Status status, Metadata trailers) {
             CallError error = Failures.error(status, trailers);
             String read = error.getMetadataOrDefault("calls_read", "");
-            return new Ending(error, Failures.whyEnded(status), read.isEmpty() ? Long.MAX_VALUE : Long.parseLong(read));
+            return new Ending(
+                    error,
+                    Failures.whyEnded(status),
+                    read.matches("\\d{1,18}") ? Long.parseLong(read) : Long.MAX_VALUE);
         }
     }
 

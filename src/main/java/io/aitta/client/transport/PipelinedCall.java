@@ -14,6 +14,9 @@ import java.util.concurrent.CompletableFuture;
  * the session, whichever comes first. Thread-safe.
  */
 final class PipelinedCall<Q, R> extends CompletableFuture<R> {
+    /** The maximum bytes that a message of a session needs in addition to its only request. */
+    private static final int ENVELOPE_BYTES = 32;
+
     private final Endpoint node;
     private final KvMethod method;
     private final Q request;
@@ -59,7 +62,8 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
     /** Fails a call that the node had not read when it ended the session with this error. */
     void notRead(CallError error) {
         boolean isOfAnother = error.getReason().equals("MESSAGE_TOO_LARGE")
-                && ((Message) request).getSerializedSize() <= Long.parseLong(error.getMetadataOrDefault("limit", "0"));
+                && ((Message) request).getSerializedSize() + ENVELOPE_BYTES
+                        <= Long.parseLong(error.getMetadataOrDefault("limit", "0"));
         completeExceptionally(
                 isOfAnother
                         ? new Unavailable(error.getReason(), "node " + node + " has refused a message with other calls")

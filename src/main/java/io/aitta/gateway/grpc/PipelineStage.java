@@ -33,8 +33,8 @@ import org.apache.pekko.stream.stage.GraphStageLogic;
  * and about {@code pipeline-bytes} bytes of calls and answers. At these limits it reads nothing more: back-pressure for
  * slow clients and slow partitions.
  *
- * <p>It ends when the client has closed its side and has all answers, or when a message does not decode. If a message is
- * too large or the node stops, it ends when the calls in progress are answered. If the client cancels it, calls in progress
+ * <p>It ends when the client has closed its side and has all answers, when a message is too large or does not decode, or
+ * when the node stops and the calls in progress are answered. If it ends earlier or the client cancels it, calls in progress
  * continue, and their answers are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
@@ -100,8 +100,8 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
 
         /** The number of calls that were read. */
         private long read;
-        /** The error with which the stream ends when all calls are answered; null if there is none. */
-        private Problem ending;
+
+        private boolean stopping;
         /** Set when the stream has ended, so that no answer can be sent. */
         private volatile boolean ended;
 
@@ -128,8 +128,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                 @Override
                 public void onUpstreamFailure(Throwable failure) {
                     if (failure instanceof Problem refused) {
-                        ending = refused;
-                        proceed();
+                        end(refused);
                     } else {
                         failStage(failure);
                     }
@@ -168,7 +167,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         }
 
         private void stop(Boolean unused) {
-            ending = Admission.stopping();
+            stopping = true;
             proceed();
         }
 
@@ -290,8 +289,8 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             if (held > 0 || rest != null) {
                 return;
             }
-            if (ending != null) {
-                end(ending);
+            if (stopping) {
+                end(Admission.stopping());
             } else if (isClosed(in)) {
                 completeStage();
             }

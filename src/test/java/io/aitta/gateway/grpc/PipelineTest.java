@@ -312,19 +312,6 @@ class PipelineTest {
     }
 
     @Test
-    void a_message_that_is_too_large_ends_the_session_when_the_calls_before_it_are_answered() {
-        holdWrites();
-        var session = new Session();
-        session.send(set(7, "a"));
-        session.send(set(8, "b", "x".repeat(8 << 20)));
-        Eventually.holds(() ->
-                assertThat(session.call.isReady()).as("the node has dropped it").isTrue());
-        held.get(0).complete(new WriteAnswer.Unknown("late"));
-        assertThat(session.end().getCode()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
-        assertThat(session.answers(1).get(0).getId()).isEqualTo(7);
-    }
-
-    @Test
     void garbage_ends_the_session_and_no_other() {
         var random = new Random(11);
         var other = new Session();

@@ -30,7 +30,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  * The node that has answered the read takes the snapshot. Thread-safe.
  */
 final class ScanRouter {
-    /** The maximum number of attempts. One fails only if its replica is lost or loses its lease right after the read. */
+    /** The maximum number of attempts. One fails only if its replica is lost, or may no longer answer, right after the read. */
     private static final int MAX_TRIES = 5;
 
     /** Creates the message for an attempt. */
@@ -157,13 +157,15 @@ final class ScanRouter {
                         "asked " + MAX_TRIES + " times without finding a replica of " + partition + " that may answer");
                 return;
             }
-            reads.get(partition, List.of(), level, deadlineNanos).thenAccept(answer -> {
-                if (answer instanceof GetAnswer.Found found) {
-                    ask(found.node(), 0, () -> takeSnapshot(attempt + 1));
-                } else {
-                    result.complete(new ScanServer.Refused(((GetAnswer.Refused) answer).refusal()));
-                }
-            });
+            // With a very small limit of staleness, a secondary may be fresh for each read and for no snapshot.
+            reads.get(partition, List.of(), attempt < MAX_TRIES ? level : ReadLevel.STRONG, deadlineNanos)
+                    .thenAccept(answer -> {
+                        if (answer instanceof GetAnswer.Found found) {
+                            ask(found.node(), 0, () -> takeSnapshot(attempt + 1));
+                        } else {
+                            result.complete(new ScanServer.Refused(((GetAnswer.Refused) answer).refusal()));
+                        }
+                    });
         }
 
         private void refuse(Reason reason, String message) {

@@ -37,6 +37,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
@@ -207,8 +208,18 @@ class ScanRouterTest {
     void aLeaseThatHasLapsedIsRenewedByAReadBeforeAStrongScan() {
         set("a", "1");
         FakeReplicas.publish(replica, Statuses.secondaryOf(N1, 1));
-        reads.onRead = () -> FakeReplicas.publish(replica, Statuses.primary(N1, 1));
+        reads.onRead = level -> FakeReplicas.publish(replica, Statuses.primary(N1, 1));
         assertThat(keys(page(query(KeySpan.ALL, null, 10, "", false)))).containsExactly("a");
+    }
+
+    @Test
+    void thePrimaryIsAskedIfASecondaryIsTooStaleAfterEachRead() {
+        set("a", "1");
+        reads.onRead = level -> FakeReplicas.publish(
+                replica,
+                level.equals(ReadLevel.STRONG) ? Statuses.primary(N1, 1) : Statuses.secondaryOf(Statuses.N2, 1));
+        assertThat(scan(query(KeySpan.ALL, null, 10, "", false), new ReadLevel.Eventual(1)))
+                .isInstanceOf(ScanAnswer.Page.class);
     }
 
     @Test
@@ -346,12 +357,12 @@ class ScanRouterTest {
 
     /** Names this node for every read, so the scan itself must check that the replica may answer. */
     private static final class Reads extends UnaskedPartitions {
-        volatile Runnable onRead = () -> {};
+        volatile Consumer<ReadLevel> onRead = level -> {};
 
         @Override
         public CompletionStage<GetAnswer> get(
                 PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
-            onRead.run();
+            onRead.accept(level);
             return CompletableFuture.completedFuture(new GetAnswer.Found(List.of(), 0, N1));
         }
     }

@@ -46,7 +46,7 @@ public final class AittaClient implements AutoCloseable {
     private final Transport transport;
     private final Router router;
     private final Calls calls;
-    private final Sessions sessions = new Sessions();
+    private final Sessions sessions = new Sessions(System::currentTimeMillis);
     private final Duration deadline;
 
     private AittaClient(Builder builder) {

@@ -6,16 +6,25 @@ import io.aitta.client.AittaException.Refused;
 import io.aitta.proto.v1.Session;
 import java.security.SecureRandom;
 import java.util.TreeSet;
+import java.util.function.LongSupplier;
 
 /**
  * The session of a client's writes. Nodes remember it for a limited time, and a limited number of outcomes. When a node takes no
  * more writes in it, later writes use a new session. Thread-safe.
  */
 final class Sessions {
+    private static final String AHEAD = "SESSION_AHEAD";
     private static final String EXPIRED = "SESSION_EXPIRED";
     static final String FULL = "SESSION_FULL";
 
-    private WriteSession current = new WriteSession(System.currentTimeMillis());
+    private final LongSupplier wallMillis;
+    private WriteSession current;
+
+    /** @param wallMillis this machine's clock, in milliseconds since 1970 */
+    Sessions(LongSupplier wallMillis) {
+        this.wallMillis = wallMillis;
+        this.current = new WriteSession(wallMillis.getAsLong());
+    }
 
     /** Returns a sequence number for a new write. */
     synchronized Ticket begin() {
@@ -25,8 +34,7 @@ final class Sessions {
     private synchronized void replace(WriteSession old, long notBeforeMillis) {
         if (current == old) {
             // The clock of this machine may be late, and nodes refuse sessions that begin too early.
-            long earliest = Math.max(notBeforeMillis, old.startedMillis);
-            current = new WriteSession(Math.max(System.currentTimeMillis(), earliest));
+            current = new WriteSession(Math.max(wallMillis.getAsLong(), notBeforeMillis));
         }
     }
 
@@ -56,19 +64,24 @@ final class Sessions {
         }
 
         /**
-         * Returns whether a node takes no more writes in this session. Then later writes get a new one. Either the node has
-         * forgotten the session, or the session stays full because one of its writes has no answer yet.
+         * Returns whether a node takes no more writes in this session. Then later writes get a new one. The node has
+         * forgotten the session, or the session began before this clock was set back, or it stays full
+         * because one of its writes has no answer yet.
          */
         boolean isOver(AittaException error) {
             // If some partitions have done their part of a write, another one's refusal is only the cause.
             Throwable refusal = error instanceof OutcomeUnknown ? error.getCause() : error;
             if (refusal instanceof Refused refused && refused.reason().equals(EXPIRED)) {
-                replace(session, refused.sessionsFromMillis());
+                replace(session, Math.max(session.startedMillis, refused.sessionsFromMillis()));
+                return true;
+            }
+            if (error.reason().equals(AHEAD) && wallMillis.getAsLong() < session.startedMillis) {
+                replace(session, 0);
                 return true;
             }
             boolean staysFull = !renewed && error.reason().equals(FULL) && session.oldest() == acknowledgedBelow;
             if (staysFull) {
-                replace(session, 0);
+                replace(session, session.startedMillis);
             }
             return staysFull;
         }

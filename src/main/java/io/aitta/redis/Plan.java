@@ -19,14 +19,15 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
         /** The plan that follows when all steps are done. Throws the first problem of a step. */
         Plan next() {
             for (Step step : steps) {
-                if (step.problem != null
-                        && !step.problem.isOutcomeUnknown()
-                        && steps.stream().anyMatch(Step::mayHaveWritten)) {
-                    throw RedisException.of(
-                            Problem.outcomeUnknown("a part of it has failed: " + step.problem.message(), false));
-                }
                 if (step.problem != null) {
-                    throw RedisException.of(step.problem, step.operation);
+                    boolean isInPart =
+                            !step.problem.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten);
+                    throw RedisException.of(
+                            isInPart
+                                    ? Problem.outcomeUnknown(
+                                            "a part of it has failed: " + step.problem.message(), false)
+                                    : step.problem,
+                            step.operation);
                 }
                 requireDone(step, step.outcome);
             }

@@ -70,7 +70,7 @@ public final class PartitionRouter implements PartitionAccess {
         this.calls = calls;
         this.placements = placements;
         this.refs = refs;
-        this.scans = new ScanRouter(self, localScans, calls, this);
+        this.scans = new ScanRouter(self, localScans, calls, this, this::likelyNode);
         replicas.onLost(this::nodeLost);
     }
 
@@ -259,6 +259,13 @@ public final class PartitionRouter implements PartitionAccess {
             return Optional.of(self);
         }
         return ReadLevel.EVENTUAL.equals(level) ? otherHolder(partition).or(() -> route(partition)) : route(partition);
+    }
+
+    /** The other node that would probably answer a read. A replica here usually answers those that need not be strong. */
+    private Optional<NodeId> likelyNode(PartitionId partition, ReadLevel level) {
+        return level instanceof ReadLevel.Strong || replicas.get(partition) == null
+                ? routeRead(partition, level).filter(node -> !node.equals(self))
+                : Optional.empty();
     }
 
     private Optional<NodeId> otherHolder(PartitionId partition) {

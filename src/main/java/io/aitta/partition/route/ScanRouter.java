@@ -17,8 +17,10 @@ import io.aitta.partition.route.ScanServer.Reply;
 import io.aitta.partition.route.ScanServer.SnapshotId;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -26,8 +28,8 @@ import org.apache.pekko.actor.typed.ActorRef;
  * Sends this node's scans and counts to its own replicas, or to the {@link ScanServer} of another node. All pages of a scan come
  * from one snapshot, which one node keeps. Only a relaxed scan may continue with a snapshot of another node.
  *
- * <p>A scan begins with a read of no keys. That finds a replica that is fresh enough, and renews its lease if necessary.
- * The node that has answered the read takes the snapshot. Thread-safe.
+ * <p>A scan first tries the node that a read would be sent to. If there is none or it may not answer, a read of no keys
+ * finds a replica that is fresh enough, and renews its lease if necessary. That replica takes the snapshot. Thread-safe.
  */
 final class ScanRouter {
     /** The maximum number of attempts. One fails only if its replica is lost, or may no longer answer, right after the read. */
@@ -43,8 +45,16 @@ final class ScanRouter {
     private final LocalScans local;
     private final NodeCalls calls;
     private final PartitionAccess reads;
+    private final BiFunction<PartitionId, ReadLevel, Optional<NodeId>> likelyNode;
 
-    ScanRouter(NodeId self, LocalScans local, NodeCalls calls, PartitionAccess reads) {
+    /** @param likelyNode the other node that would probably answer a read; empty if it is this one, or not known */
+    ScanRouter(
+            NodeId self,
+            LocalScans local,
+            NodeCalls calls,
+            PartitionAccess reads,
+            BiFunction<PartitionId, ReadLevel, Optional<NodeId>> likelyNode) {
+        this.likelyNode = likelyNode;
         this.self = self;
         this.local = local;
         this.calls = calls;
@@ -127,7 +137,7 @@ final class ScanRouter {
          */
         void begin(String text, boolean relaxed) {
             if (text.isEmpty()) {
-                takeSnapshot(1);
+                takeSnapshot();
                 return;
             }
             var snapshot = SnapshotId.parse(text);
@@ -140,7 +150,7 @@ final class ScanRouter {
 
         private void gone(String snapshot, boolean relaxed) {
             if (relaxed) {
-                takeSnapshot(1);
+                takeSnapshot();
             } else {
                 refuse(
                         Reason.SCAN_EXPIRED,
@@ -150,7 +160,13 @@ final class ScanRouter {
             }
         }
 
-        private void takeSnapshot(int attempt) {
+        private void takeSnapshot() {
+            likelyNode
+                    .apply(partition, level)
+                    .ifPresentOrElse(node -> ask(node, 0, () -> findReplica(1)), () -> findReplica(1));
+        }
+
+        private void findReplica(int attempt) {
             if (attempt > MAX_TRIES) {
                 refuse(
                         Reason.NO_PRIMARY,
@@ -161,7 +177,7 @@ final class ScanRouter {
             reads.get(partition, List.of(), attempt < MAX_TRIES ? level : ReadLevel.STRONG, deadlineNanos)
                     .thenAccept(answer -> {
                         if (answer instanceof GetAnswer.Found found) {
-                            ask(found.node(), 0, () -> takeSnapshot(attempt + 1));
+                            ask(found.node(), 0, () -> findReplica(attempt + 1));
                         } else {
                             result.complete(new ScanServer.Refused(((GetAnswer.Refused) answer).refusal()));
                         }

@@ -9,7 +9,6 @@ import com.google.protobuf.ByteString;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.core.NodeId;
-import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
@@ -26,7 +25,6 @@ import io.aitta.partition.Statuses;
 import io.aitta.partition.UnaskedPartitions;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
-import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.ReplicaStore.Row;
 import io.aitta.store.RocksStore;
@@ -35,7 +33,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
@@ -165,13 +163,7 @@ class ScanBetweenNodesTest {
         replicas.onLost(calls::lost);
         var scans = LocalScans.create(self, replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
         kit.spawn(ScanServer.create(scans), ScanServer.NAME);
-        return new ScanRouter(self, scans, calls, new UnaskedPartitions() {
-            @Override
-            public CompletionStage<GetAnswer> get(
-                    PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
-                return CompletableFuture.completedFuture(new GetAnswer.Found(List.of(), 0, N2));
-            }
-        });
+        return new ScanRouter(self, scans, calls, new UnaskedPartitions() {}, (partition, level) -> Optional.of(N2));
     }
 
     private static Config config(NodeId node) {

@@ -31,6 +31,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -79,7 +80,7 @@ class ScanRouterTest {
         FakeReplicas.publish(replica, Statuses.primary(N1, 0));
         var scans = LocalScans.create(N1, replicas, new ScanSettings(Duration.ofSeconds(30), 2), KIT.system());
         var calls = new NodeCalls(N1, new NodeDirectory(), KIT.system());
-        router = new ScanRouter(N1, scans, calls, reads);
+        router = new ScanRouter(N1, scans, calls, reads, (partition, level) -> Optional.empty());
         server = KIT.spawn(ScanServer.create(scans));
         eventually(() -> scan(query(KeySpan.ALL, null, 1, "", false), ReadLevel.STRONG) instanceof ScanAnswer.Page);
     }

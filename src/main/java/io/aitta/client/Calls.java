@@ -135,7 +135,7 @@ final class Calls {
         var header = RequestHeader.newBuilder().setEpoch(router.epoch());
         if (call.ticket != null) {
             header.setSession(call.ticket.stamp());
-        } else if (call.acknowledgement == Acknowledgement.FAST && call.consistency == null) {
+        } else if (call.isFast) {
             header.setAcknowledgement(io.aitta.proto.v1.Acknowledgement.ACKNOWLEDGEMENT_FAST);
         }
         if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {

@@ -30,8 +30,8 @@ abstract class RetryableCall<Q, R, T> {
     /** The sequence number of a write; null for FAST writes and other calls. */
     final Sessions.Ticket ticket;
 
-    /** When a write is answered; other calls ignore it. */
-    final Acknowledgement acknowledgement;
+    /** Whether this is a write with {@link Acknowledgement#FAST}. */
+    final boolean isFast;
 
     /** The consistency of a read; null for other calls. */
     final Consistency consistency;
@@ -47,7 +47,7 @@ abstract class RetryableCall<Q, R, T> {
         this.idempotency = idempotency;
         this.place = null;
         this.ticket = null;
-        this.acknowledgement = null;
+        this.isFast = false;
         this.consistency = null;
         this.fields = null;
         this.request = request;
@@ -65,11 +65,10 @@ abstract class RetryableCall<Q, R, T> {
         this.request = request;
         fields.table().set(request, scope.table());
         this.place = new Place(scope.table(), key.toByteArray());
-        this.acknowledgement = scope.acknowledgement();
+        this.isFast = fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
         if (fields.consistency() == null) {
             // Nodes recognize a repeated write by its sequence number. They could not report in time that they
             // refuse the session of a FAST write, so it has none.
-            boolean isFast = acknowledgement == Acknowledgement.FAST;
             this.idempotency = isFast ? IdempotencyLevel.IDEMPOTENCY_UNKNOWN : IdempotencyLevel.IDEMPOTENT;
             this.ticket = isFast ? null : scope.sessions().begin();
             this.consistency = null;

@@ -4,7 +4,6 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.core.PartitionId;
-import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
 import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
@@ -41,8 +40,8 @@ final class StepRunner {
             SESSION_FULL);
     /** Refusals that a new session avoids. A session is ahead if it began while the clock was wrong. */
     private static final Set<String> SESSION_OVER = Set.of("SESSION_EXPIRED", "SESSION_AHEAD");
-    /** The range of an inquiry. It has no keys, so removing it changes nothing. */
-    private static final KeySpan NO_KEYS = new KeySpan(ByteString.copyFromUtf8("?"), ByteString.copyFromUtf8("?"));
+    /** The name of the marker that serves as an inquiry. */
+    private static final ByteString INQUIRY = ByteString.copyFromUtf8("?");
 
     private static final long FIRST_PAUSE_MILLIS = 10;
     private static final long LONGEST_PAUSE_MILLIS = 200;
@@ -195,7 +194,7 @@ final class StepRunner {
                 var stamp = session.stamp(numbers.get(i), acknowledgedBelow);
                 encoded.add(
                         isInquiring
-                                ? Operations.deleteRange(NO_KEYS, stamp)
+                                ? Operations.marker(INQUIRY, stamp)
                                 : Operations.encode(steps.get(i).operation, stamp));
             }
             return encoded;

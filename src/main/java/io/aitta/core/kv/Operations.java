@@ -128,8 +128,13 @@ public final class Operations {
      * @param name unique, not empty
      */
     public static byte[] marker(ByteString name) {
+        return marker(name, null);
+    }
+
+    /** The same with a number in a session, or null. Its outcome is that of the removal of a range. */
+    public static byte[] marker(ByteString name, SessionStamp session) {
         // The range has no keys, so every release applies it in the same way.
-        return deleteRange(new KeySpan(name, name), null);
+        return deleteRange(new KeySpan(name, name), session);
     }
 
     /**

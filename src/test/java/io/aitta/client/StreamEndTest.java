@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What becomes of calls when a node ends their stream, with the real client and gRPC servers. */
+/** A node ends a stream that has calls on it. The client and the gRPC servers are real. */
 @Timeout(40)
 class StreamEndTest {
     private final List<OpenServer> servers = new ArrayList<>();

@@ -10,7 +10,6 @@ import io.aitta.config.LimitSettings;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.kv.SessionTable;
-import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
@@ -42,6 +41,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The real client, gRPC server, Applier and SessionTable, with the limits of reference.conf and one partition. */
@@ -67,11 +67,7 @@ class WriteLimitsTest {
 
     private AittaClient.Builder serve(int pipelineStreams, Protection protection) {
         open = new OpenServer(GRPC, limits(pipelineStreams), protection);
-        String endpoint = "127.0.0.1:" + open.server.address().getPort();
-        var topology = FakeTopology.of(4, "default", 1).toBuilder();
-        topology.getNodesBuilderList().forEach(node -> node.setGrpcEndpoint(endpoint));
-        open.topology.publish(topology.build());
-        return AittaClient.builder().endpoints(endpoint);
+        return AittaClient.builder().endpoints(open.standForAllNodes());
     }
 
     private AittaTable table(boolean pipelining) {
@@ -93,12 +89,7 @@ class WriteLimitsTest {
         fast.set("before", "1").await();
         assertThat(fast.get("before").await()).isPresent();
         open.partitions.aheadMillis = SessionTable.MAX_UNUSED_MILLIS;
-        int stored = 0;
-        for (int i = 0; i < 100; i++) {
-            fast.set("after" + i, "1").await();
-            stored += fast.get("after" + i).await().isPresent() ? 1 : 0;
-        }
-        assertThat(stored).as("stored of 100 acknowledged writes").isEqualTo(100);
+        assertStoresWhatItAcknowledges(fast);
     }
 
     @Test
@@ -106,6 +97,10 @@ class WriteLimitsTest {
         var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
         fast.set("before", "1").await();
         otherClientsWrite(System.currentTimeMillis());
+        assertStoresWhatItAcknowledges(fast);
+    }
+
+    private static void assertStoresWhatItAcknowledges(AittaTable fast) {
         int stored = 0;
         for (int i = 0; i < 100; i++) {
             fast.set("after" + i, "1").await();
@@ -114,9 +109,10 @@ class WriteLimitsTest {
         assertThat(stored).as("stored of 100 acknowledged writes").isEqualTo(100);
     }
 
-    @Test
-    void aBurstOfWritesToAHealthyPartitionIsDone() {
-        var table = table(true);
+    @ParameterizedTest
+    @EnumSource(Acknowledgement.class)
+    void aBurstOfWritesToAHealthyPartitionIsDone(Acknowledgement acknowledgement) {
+        var table = table(true).withAcknowledgement(acknowledgement);
         var submitted = new CompletableFuture<Void>();
         // The first write is answered when the loop below has ended: the caller is faster than the node.
         open.partitions.onWrite = (partition, operation) -> {
@@ -136,23 +132,6 @@ class WriteLimitsTest {
         }
         assertThat(failures).isEmpty();
         assertThat(table.get("n").await().orElseThrow().utf8()).isEqualTo("" + BURST);
-    }
-
-    @Test
-    void aBurstOfFastWritesToAHealthyPartitionIsStored() {
-        var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
-        var submitted = new CompletableFuture<Void>();
-        open.partitions.onWrite = (partition, operation) -> {
-            submitted.join();
-            return null;
-        };
-        var writes = new ArrayList<AittaFuture<IncrementResult>>();
-        for (int i = 0; i < BURST; i++) {
-            writes.add(fast.increment("n", 1));
-        }
-        submitted.complete(null);
-        writes.forEach(AittaFuture::await);
-        assertThat(fast.get("n").await().orElseThrow().utf8()).isEqualTo("" + BURST);
     }
 
     @ParameterizedTest
@@ -234,7 +213,7 @@ class WriteLimitsTest {
     }
 
     @Test
-    void aFastFlushGoesOnAfterARefusalThatMayHaveLeftItHalfDone() {
+    void aFastFlushIsSentAgainAfterAnUnknownOutcome() {
         var fast = table(true).withAcknowledgement(Acknowledgement.FAST);
         var first = new AtomicBoolean(true);
         open.partitions.onWrite = (partition, operation) ->

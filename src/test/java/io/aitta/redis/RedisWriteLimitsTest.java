@@ -79,7 +79,7 @@ class RedisWriteLimitsTest {
         open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
             case 1, 2 -> doneButLost(partition, operation);
             case 3 -> {
-                // As after 1,024 other sessions. The replica's queue has room for this write, but not for the next.
+                // The partition forgets the session. Its queue has room for this operation, but not for the next.
                 open.partitions.aheadMillis = SessionTable.MAX_UNUSED_MILLIS + 1_000;
                 yield null;
             }

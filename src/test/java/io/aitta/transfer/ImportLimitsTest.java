@@ -8,7 +8,6 @@ import io.aitta.client.AittaException;
 import io.aitta.config.GrpcSettings;
 import io.aitta.config.LimitSettings;
 import io.aitta.gateway.Eventually;
-import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.security.AuditLog;
 import io.aitta.security.Protection;
@@ -44,11 +43,10 @@ class ImportLimitsTest {
                 new GrpcSettings(0, Duration.ofSeconds(5), Duration.ofSeconds(60), Duration.ofMinutes(2), 9 << 20),
                 new LimitSettings(1024, 512 << 10, 10_000, 8 << 20, 8 << 20, 4096, 64 << 20, 16, 16, 1024, 2 << 20),
                 new Protection(Protection.NONE.access(), new AuditLog(), Optional.empty(), quotas));
-        String endpoint = "127.0.0.1:" + open.server.address().getPort();
-        var topology = FakeTopology.of(4, "default", 1).toBuilder();
-        topology.getNodesBuilderList().forEach(node -> node.setGrpcEndpoint(endpoint));
-        open.topology.publish(topology.build());
-        client = AittaClient.builder().endpoints(endpoint).deadline(DEADLINE).build();
+        client = AittaClient.builder()
+                .endpoints(open.standForAllNodes())
+                .deadline(DEADLINE)
+                .build();
         Eventually.holds(() -> assertThat(catchThrowable(client.table("default").get("warm")::await))
                 .isNull());
     }

@@ -13,8 +13,10 @@ import io.aitta.partition.FakeReplicas;
 import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.PartitionAccess.CountAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.partition.Replica;
@@ -214,6 +216,13 @@ class ScanRouterTest {
     }
 
     @Test
+    void aScanIsRefusedAsItsReadIs() {
+        reads.answer = new GetAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"));
+        assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
+                .isEqualTo(new ScanAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority")));
+    }
+
+    @Test
     void thePrimaryIsAskedIfASecondaryIsTooStaleAfterEachRead() {
         set("a", "1");
         reads.onRead = level -> FakeReplicas.publish(
@@ -356,15 +365,16 @@ class ScanRouterTest {
         return ByteString.copyFromUtf8(text);
     }
 
-    /** Names this node for every read, so the scan itself must check that the replica may answer. */
+    /** Names this node for every read unless a test says otherwise, so the scan itself must check that the replica may answer. */
     private static final class Reads extends UnaskedPartitions {
         volatile Consumer<ReadLevel> onRead = level -> {};
+        volatile GetAnswer answer = new GetAnswer.Found(List.of(), 0, N1);
 
         @Override
         public CompletionStage<GetAnswer> get(
                 PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
             onRead.accept(level);
-            return CompletableFuture.completedFuture(new GetAnswer.Found(List.of(), 0, N1));
+            return CompletableFuture.completedFuture(answer);
         }
     }
 }

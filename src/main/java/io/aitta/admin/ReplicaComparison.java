@@ -9,7 +9,7 @@ import io.aitta.gateway.TopologySource;
 import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.proto.v1.CompareReplicasRequest;
@@ -71,9 +71,8 @@ record ReplicaComparison(TopologyView view, TopologySource messages, LiveState l
                                 NodeAgents.marker(comparison),
                                 Acknowledgement.QUORUM,
                                 System.nanoTime() + left(deadlineNanos) / 2)
-                        .thenCompose(answer -> answer instanceof WriteAnswer.Refused refused
-                                ? CompletableFuture.completedFuture(notBegun(
-                                        comparison, begun, refused.refusal().message()))
+                        .thenCompose(answer -> answer instanceof Refusal refused
+                                ? CompletableFuture.completedFuture(notBegun(comparison, begun, refused.message()))
                                 : await(partition, comparison, deadlineNanos)));
     }
 

@@ -1,5 +1,8 @@
 package io.aitta.core;
 
+import java.util.List;
+import java.util.function.ToLongFunction;
+
 /**
  * Size limits that depend on each other, in bytes, from an operation to the binlog row and the message between nodes. Each
  * limit is below that of its container, with room for headers. {@code SizesTest} checks this.
@@ -47,4 +50,20 @@ public final class Sizes {
 
     /** A message between nodes is sent when it has about this size. */
     public static final int MESSAGE = 1 << 20;
+
+    /**
+     * Finds how many items fit into a message, from position {@code from} on. The first one always fits.
+     *
+     * @return the position after the last item that fits
+     */
+    public static <T> int fittingEnd(List<T> items, int from, ToLongFunction<T> size, long maxBytes) {
+        long bytes = 0;
+        for (int i = from; i < items.size(); i++) {
+            bytes += size.applyAsLong(items.get(i));
+            if (bytes > maxBytes && i > from) {
+                return i;
+            }
+        }
+        return items.size();
+    }
 }

@@ -9,8 +9,9 @@ import io.aitta.core.topology.EpochChange;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.partition.PartitionAccess;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Operation;
@@ -232,10 +233,10 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     private CompletionStage<Optional<byte[]>> read(byte[] key) {
         return access.read(PartitionId.META, List.of(key), ReadLevel.STRONG, deadline())
                 .thenApply(answer -> {
-                    if (answer instanceof ReadAnswer.Values values) {
-                        return values.values().get(0).map(value -> value.bytes());
+                    if (answer instanceof GetAnswer.Found values) {
+                        return values.value(0).map(value -> value.bytes());
                     }
-                    var refusal = ((ReadAnswer.Refused) answer).refusal();
+                    var refusal = (Refusal) answer;
                     throw new IllegalStateException(refusal.reason() + ": " + refusal.message());
                 });
     }
@@ -244,9 +245,8 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         if (answer instanceof WriteAnswer.Unknown unknown) {
             return new Written.Unknown(unknown.message());
         }
-        if (answer instanceof WriteAnswer.Refused refused) {
-            return new Written.Refused(
-                    refused.refusal().reason().name(), refused.refusal().message());
+        if (answer instanceof Refusal refused) {
+            return new Written.Refused(refused.reason().name(), refused.message());
         }
         try {
             Outcome outcome = Outcome.parseFrom(((WriteAnswer.Done) answer).outcome());

@@ -5,6 +5,8 @@ import io.aitta.core.replication.Term;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.Stages;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.partition.Replica.Write;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -12,7 +14,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -90,7 +91,7 @@ final class InFlight {
             }
         }
         if (!fast.isEmpty()) {
-            tell(fast, ranges -> new Replica.Ordered(index.value(), ranges));
+            tell(fast, new WriteAnswer.Ordered(index.value()));
         }
         // The log had entries from an earlier term of this primary here, which were replaced. Another replica may still
         // have them.
@@ -144,8 +145,7 @@ final class InFlight {
             if (same) {
                 tell(
                         batch.unanswered(),
-                        ranges -> new Replica.Refused(
-                                Reason.NO_PRIMARY, "another primary took over before they were committed", ranges));
+                        new Refusal(Reason.NO_PRIMARY, "another primary took over before they were committed"));
             }
             return same;
         });
@@ -225,14 +225,14 @@ final class InFlight {
     }
 
     private static void answerUnknown(List<Write> writes, String message) {
-        tell(writes, ranges -> new Replica.OutcomesUnknown(message, ranges));
+        tell(writes, new WriteAnswer.Unknown(message));
     }
 
-    private static void tell(List<Write> writes, Function<List<Replica.Range>, Replica.Answer> answer) {
+    private static void tell(List<Write> writes, WriteAnswer answer) {
         Map<ActorRef<Replica.Answer>, List<Replica.Range>> ranges = new LinkedHashMap<>();
         for (var write : writes) {
             ranges.computeIfAbsent(write.replyTo(), ref -> new ArrayList<>()).add(write.range());
         }
-        ranges.forEach((ref, all) -> ref.tell(answer.apply(all)));
+        ranges.forEach((ref, all) -> ref.tell(new Replica.Settled(answer, all)));
     }
 }

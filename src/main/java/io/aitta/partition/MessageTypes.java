@@ -19,6 +19,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.core.kv.Value;
 import io.aitta.core.topology.conductor.StepOrder;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.ReplicaMark;
@@ -82,7 +83,7 @@ public final class MessageTypes extends SimpleModule {
         setMixInAnnotation(Replica.Request.class, Timed.class);
         setMixInAnnotation(Replica.Outcomes.class, Compact.class);
         setMixInAnnotation(Replica.Range.class, Compact.class);
-        for (var type : List.of(ReadLevel.class, StepOrder.class)) {
+        for (var type : List.of(ReadLevel.class, StepOrder.class, WriteAnswer.class)) {
             setMixInAnnotation(type, OneOfSeveral.class);
             registerSubtypes(type.getPermittedSubclasses());
         }

@@ -2,6 +2,7 @@ package io.aitta.partition;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
@@ -65,9 +66,6 @@ public interface PartitionAccess {
         /** Answers a {@link Acknowledgement#FAST} write: it is in the primary's log at this index, but may still be lost. */
         record Ordered(long index) implements WriteAnswer {}
 
-        /** Nothing happened. */
-        record Refused(Refusal refusal) implements WriteAnswer {}
-
         /** The write may have happened, or may still happen. */
         record Unknown(String message) implements WriteAnswer {}
     }
@@ -79,36 +77,30 @@ public interface PartitionAccess {
          * @param index the replica had applied the log up to this index or less when it was read
          * @param node the node of that replica
          */
-        record Found(List<GetOutcome> outcomes, long index, NodeId node) implements GetAnswer {}
-
-        record Refused(Refusal refusal) implements GetAnswer {}
-    }
-
-    sealed interface ReadAnswer {
-        /**
-         * One value for each key, in the order of the keys.
-         *
-         * @param index the replica had applied the log up to this index or less when it was read
-         */
-        record Values(List<Optional<Value>> values, long index) implements ReadAnswer {}
-
-        record Refused(Refusal refusal) implements ReadAnswer {}
-
-        private static ReadAnswer of(GetAnswer answer) {
-            if (answer instanceof GetAnswer.Refused refused) {
-                return new Refused(refused.refusal());
+        record Found(List<GetOutcome> outcomes, long index, NodeId node) implements GetAnswer {
+            /** The value of the get at this position, from 0; empty if its key is missing. */
+            public Optional<Value> value(int position) {
+                var outcome = outcomes.get(position);
+                return outcome.hasValue() ? Optional.of(Value.of(outcome.getValue())) : Optional.empty();
             }
-            var found = (GetAnswer.Found) answer;
-            var values = new ArrayList<Optional<Value>>(found.outcomes().size());
-            for (GetOutcome outcome : found.outcomes()) {
-                values.add(outcome.hasValue() ? Optional.of(Value.of(outcome.getValue())) : Optional.empty());
-            }
-            return new Values(values, found.index());
         }
     }
 
-    /** Why nothing was done. */
-    record Refusal(Reason reason, String message) {}
+    /** A possible answer to every request: nothing was done, for this reason. */
+    record Refusal(Reason reason, String message)
+            implements WriteAnswer, GetAnswer, ScanAnswer, ChangesAnswer, CountAnswer {
+        /**
+         * The refusal when too few nodes can be reached.
+         *
+         * @param stalled those of the nodes whose disks hang
+         * @param message says which nodes are missing
+         */
+        public static Refusal unreachable(List<NodeId> stalled, String message) {
+            return stalled.isEmpty()
+                    ? new Refusal(Reason.NO_QUORUM, message)
+                    : new Refusal(Reason.DISK_STALLED, "the disks of " + stalled + " hang, so " + message);
+        }
+    }
 
     /** Stable reasons; their names are part of the API. */
     enum Reason {
@@ -182,7 +174,7 @@ public interface PartitionAccess {
     CompletionStage<GetAnswer> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
 
     /** The same for values alone. */
-    default CompletionStage<ReadAnswer> read(
+    default CompletionStage<GetAnswer> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         var gets = new ArrayList<GetOperation>(keys.size());
         for (byte[] key : keys) {
@@ -190,7 +182,7 @@ public interface PartitionAccess {
                     .setKey(UnsafeByteOperations.unsafeWrap(key))
                     .build());
         }
-        return get(partition, gets, level, deadlineNanos).thenApply(ReadAnswer::of);
+        return get(partition, gets, level, deadlineNanos);
     }
 
     /**
@@ -215,7 +207,7 @@ public interface PartitionAccess {
             boolean relaxed,
             boolean everything) {}
 
-    sealed interface ScanAnswer {
+    sealed interface ScanAnswer extends CborMessage {
         /**
          * @param rows the rows; {@code next} is null at the end of the partition. The snapshot is then kept for a few seconds,
          *     so that the same page can be read again
@@ -226,14 +218,12 @@ public interface PartitionAccess {
          */
         record Page(ReplicaStore.Page rows, String snapshot, long index, long term, long timestampMillis)
                 implements ScanAnswer {}
-
-        record Refused(Refusal refusal) implements ScanAnswer {}
     }
 
     /** Reads a page of a scan. The read level only matters for the first page, because the others use the same snapshot. */
     CompletionStage<ScanAnswer> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos);
 
-    sealed interface ChangesAnswer {
+    sealed interface ChangesAnswer extends CborMessage {
         /**
          * @param changes the changes; more follow if they were not searched up to {@code index}
          * @param snapshot names the snapshot, for the next page
@@ -245,11 +235,7 @@ public interface PartitionAccess {
                 implements ChangesAnswer {}
 
         /** Some of the changes are no longer kept. */
-        enum Forgotten implements ChangesAnswer {
-            INSTANCE
-        }
-
-        record Refused(Refusal refusal) implements ChangesAnswer {}
+        record Forgotten() implements ChangesAnswer {}
     }
 
     /**
@@ -265,10 +251,8 @@ public interface PartitionAccess {
     /** Closes the snapshot of a scan early. This is optional, because unused snapshots are closed after a while. */
     default void giveUp(PartitionId partition, String snapshot) {}
 
-    sealed interface CountAnswer {
+    sealed interface CountAnswer extends CborMessage {
         record Counted(ReplicaStore.Estimate estimate, long index) implements CountAnswer {}
-
-        record Refused(Refusal refusal) implements CountAnswer {}
     }
 
     /** Estimates the number and the size of the keys in a span. */

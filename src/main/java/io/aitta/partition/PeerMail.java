@@ -72,17 +72,11 @@ public final class PeerMail {
     /** Sends letters in as few messages as their size allows. */
     private void send(NodeId node, List<Letter> letters) {
         int first = 0;
-        long bytes = 0;
-        for (int i = 0; i < letters.size(); i++) {
-            long size = letters.get(i).size();
-            if (i > first && bytes + size > Sizes.MESSAGE) {
-                sendBundle(node, letters.subList(first, i));
-                first = i;
-                bytes = 0;
-            }
-            bytes += size;
+        while (first < letters.size()) {
+            int end = Sizes.fittingEnd(letters, first, Letter::size, Sizes.MESSAGE);
+            sendBundle(node, letters.subList(first, end));
+            first = end;
         }
-        sendBundle(node, letters.subList(first, letters.size()));
     }
 
     private void sendBundle(NodeId to, List<Letter> letters) {

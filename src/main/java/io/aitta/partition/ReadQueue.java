@@ -1,13 +1,12 @@
 package io.aitta.partition;
 
+import io.aitta.core.Sizes;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.ReplicaWiring.ReplicaLimits;
-import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.store.StoreException;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Optional;
 import java.util.PriorityQueue;
@@ -157,15 +156,9 @@ final class ReadQueue {
     }
 
     private void send(Replica.Read read, LocalReplica.Reading reading) {
-        var fitting = new ArrayList<GetOutcome>(reading.outcomes().size());
-        long bytes = 0;
-        for (var outcome : reading.outcomes()) {
-            bytes += 32 + outcome.getSerializedSize();
-            if (!fitting.isEmpty() && bytes > limits.answerBytes()) {
-                break;
-            }
-            fitting.add(outcome);
-        }
+        var all = reading.outcomes();
+        var fitting =
+                all.subList(0, Sizes.fittingEnd(all, 0, one -> 32 + one.getSerializedSize(), limits.answerBytes()));
         read.replyTo()
                 .tell(new Replica.ReadValues(
                         read.correlation(), reading.index(), reading.strong(), local.node(), fitting));

@@ -14,6 +14,8 @@ import io.aitta.core.replication.Term;
 import io.aitta.metrics.Stages;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import java.time.Duration;
@@ -66,7 +68,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         /** Answers that nothing was done. */
         default void refuse(Reason reason, String message) {
-            replyTo().tell(new Refused(reason, message, List.of(range())));
+            replyTo().tell(new Settled(new Refusal(reason, message), List.of(range())));
         }
     }
 
@@ -76,7 +78,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      *
      * @param group number of the call at the node that sent it
      * @param first position in the call of the first of the operations
-     * @param fast whether {@link Ordered} is the only answer, sent as soon as the operations are in the log
+     * @param fast whether {@link WriteAnswer.Ordered} is the only answer, sent as soon as the operations are in the log
      */
     public record Write(
             long group,
@@ -139,17 +141,12 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         public List<Write> parts(int maxBytes) {
             var parts = new ArrayList<Write>(1);
             int from = 0;
-            long bytes = 0;
-            for (int i = 0; i < count(); i++) {
-                int size = operations.get(i).length + OPERATION_OVERHEAD;
-                if (i > from && bytes + size > maxBytes) {
-                    parts.add(part(from, i));
-                    from = i;
-                    bytes = 0;
-                }
-                bytes += size;
+            while (from < count()) {
+                int to = Sizes.fittingEnd(
+                        operations, from, operation -> operation.length + OPERATION_OVERHEAD, maxBytes);
+                parts.add(part(from, to));
+                from = to;
             }
-            parts.add(part(from, count()));
             return parts;
         }
     }
@@ -220,9 +217,6 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** The outcomes of a call's operations, from position {@code first} on. */
     public record Outcomes(long group, int first, List<byte[]> outcomes) {}
 
-    /** Operations that have their place in the log. They get no further answer. */
-    public record Ordered(long index, List<Range> ranges) implements Answer {}
-
     /**
      * The first outcomes, as many as fit into one message.
      *
@@ -233,11 +227,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public record ReadValues(long correlation, long index, boolean strong, NodeId node, List<GetOutcome> outcomes)
             implements Answer {}
 
-    /** Nothing was done of these operations. */
-    public record Refused(Reason reason, String message, List<Range> ranges) implements Answer {}
-
-    /** These operations may have been done, or may still be. */
-    public record OutcomesUnknown(String message, List<Range> ranges) implements Answer {}
+    /** The same answer for all these operations, which get no further one. A read can only be refused. */
+    public record Settled(WriteAnswer answer, List<Range> ranges) implements Answer {}
 
     /** Consecutive operations of a call. */
     public record Range(long request, int first, int count) {}
@@ -536,21 +527,15 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void refuseForLackOfMajority(Status status) {
         var voters = status.membership().voters();
         var stalled = voters.stream().filter(wiring.directory()::isStalled).toList();
-        if (!stalled.isEmpty()) {
-            refuseAll(
-                    Reason.DISK_STALLED,
-                    "the disks of " + stalled + " hang, and without them " + wiring.self()
-                            + " reaches no majority of the voters " + voters + " of partition " + id);
-            return;
-        }
         var missing = voters.stream()
                 .filter(node ->
                         !node.equals(wiring.self()) && !wiring.directory().isReachable(node))
                 .toList();
-        refuseAll(
-                Reason.NO_QUORUM,
-                "of the voters " + voters + " of partition " + id + ", " + missing + " cannot be reached from "
-                        + wiring.self() + ", and the others are not a majority");
+        var refusal = Refusal.unreachable(
+                stalled,
+                wiring.self() + " reaches no majority of the voters " + voters + " of partition " + id + ": " + missing
+                        + " cannot be reached");
+        refuseAll(refusal.reason(), refusal.message());
     }
 
     /**

@@ -5,6 +5,7 @@ import io.aitta.core.hash.KeyHash;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.gateway.Problem;
 import io.aitta.gateway.RoutingTable.TableRoutes;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.store.ReplicaStore.Row;
@@ -56,8 +57,8 @@ final class KeyWalk {
         return partitions
                 .scan(id, query, request.client.readLevel, request.services.deadline())
                 .thenApply(answer -> {
-                    if (answer instanceof ScanAnswer.Refused refused) {
-                        throw Problem.of(refused.refusal());
+                    if (answer instanceof Refusal refused) {
+                        throw Problem.of(refused);
                     }
                     var page = (ScanAnswer.Page) answer;
                     ByteString after = page.rows().next();

@@ -5,6 +5,7 @@ import io.aitta.core.kv.KeySpan;
 import io.aitta.gateway.Problem;
 import io.aitta.partition.PartitionAccess.CountAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.store.ReplicaStore.Row;
 import java.util.ArrayList;
 import java.util.List;
@@ -142,8 +143,8 @@ final class ScanCommands {
     }
 
     private static long keysOf(CountAnswer answer) {
-        if (answer instanceof CountAnswer.Refused refused) {
-            throw Problem.of(refused.refusal());
+        if (answer instanceof Refusal refused) {
+            throw Problem.of(refused);
         }
         return ((CountAnswer.Counted) answer).estimate().keys();
     }

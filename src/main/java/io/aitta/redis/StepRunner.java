@@ -11,6 +11,7 @@ import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
 import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import java.time.Duration;
@@ -129,8 +130,7 @@ final class StepRunner {
                 done.complete(null);
                 return;
             }
-            Problem problem =
-                    answer instanceof GetAnswer.Refused refused ? Problem.of(refused.refusal()) : Problem.of(failure);
+            Problem problem = answer instanceof Refusal refused ? Problem.of(refused) : Problem.of(failure);
             if (mayTryAgain(problem)) {
                 sendAgain();
             } else {
@@ -335,8 +335,8 @@ final class StepRunner {
             step.problem = null;
             step.outcome = null;
             step.run.facts.setStages(answer);
-            if (answer instanceof WriteAnswer.Refused refused) {
-                step.problem = notDone(step, Problem.of(refused.refusal()));
+            if (answer instanceof Refusal refused) {
+                step.problem = notDone(step, Problem.of(refused));
             } else if (answer instanceof WriteAnswer.Unknown unknown) {
                 step.isPerhapsDone = true;
                 step.problem = unknown(unknown.message());

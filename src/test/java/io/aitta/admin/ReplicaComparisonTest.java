@@ -138,7 +138,7 @@ class ReplicaComparisonTest {
         for (var node : List.of("n001", "n002", "n003")) {
             digest(node, Digest.State.WAITING, "");
         }
-        writing = new WriteAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "no primary was found"));
+        writing = new Refusal(Reason.NO_PRIMARY, "no primary was found");
         var answer = compare("");
         assertThat(answer.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED);
         assertThat(answer.getReplicas(0).getMessage())

@@ -52,7 +52,7 @@ class WriteLimitsTest {
     private static final PartitionId PARTITION = new PartitionId("default", 1, 0);
 
     private static final WriteAnswer OVERLOADED =
-            new WriteAnswer.Refused(new PartitionAccess.Refusal(PartitionAccess.Reason.OVERLOADED, "full"));
+            new PartitionAccess.Refusal(PartitionAccess.Reason.OVERLOADED, "full");
 
     /** Three times the outcomes that a partition keeps for one session. */
     private static final int BURST = 3 * 4_096;

@@ -8,6 +8,7 @@ import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.MemoryState;
 import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.StoredValue;
@@ -45,7 +46,7 @@ public final class FakePartitions implements PartitionAccess {
     /** The total size of the values that reads have returned, in bytes. */
     public final AtomicLong valueBytesRead = new AtomicLong();
 
-    public volatile BiFunction<PartitionId, List<byte[]>, CompletionStage<ReadAnswer>> onRead =
+    public volatile BiFunction<PartitionId, List<byte[]>, CompletionStage<GetAnswer>> onRead =
             (partition, keys) -> null;
 
     /** How far the time of all partitions is ahead of this machine's clock. */
@@ -99,7 +100,7 @@ public final class FakePartitions implements PartitionAccess {
     }
 
     @Override
-    public CompletionStage<ReadAnswer> read(
+    public CompletionStage<GetAnswer> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         reads.add(new Read(partition, keys.size(), level));
         var other = onRead.apply(partition, keys);

@@ -102,7 +102,7 @@ public final class FakeScans {
         String snapshot = query.snapshot();
         if (!snapshot.isEmpty() && !copies.containsKey(snapshot)) {
             if (!query.relaxed()) {
-                return new ScanAnswer.Refused(new Refusal(Reason.SCAN_EXPIRED, "the moment is gone"));
+                return new Refusal(Reason.SCAN_EXPIRED, "the moment is gone");
             }
             snapshot = "";
         }
@@ -154,7 +154,7 @@ public final class FakeScans {
     public synchronized CompletionStage<ChangesAnswer> changes(long afterIndex, String snapshot) {
         changesAsked++;
         if (afterIndex < changesAfter) {
-            return CompletableFuture.completedFuture(ChangesAnswer.Forgotten.INSTANCE);
+            return CompletableFuture.completedFuture(new ChangesAnswer.Forgotten());
         }
         var entry = changed.ceilingEntry(afterIndex + 1);
         boolean more = entry != null && entry.getKey() < 7;

@@ -80,8 +80,8 @@ class RequestLogTest {
     }
 
     private void refuseWrites() {
-        open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
-                new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "too few voters")));
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(new Refusal(Reason.NO_QUORUM, "too few voters"));
     }
 
     @Test

@@ -2,10 +2,13 @@ package io.aitta.orchestrator;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
-import io.aitta.core.kv.Value;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.partition.UnaskedPartitions;
 import io.aitta.proto.record.v1.Compare;
+import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.TransactionOperation;
@@ -98,8 +101,7 @@ final class FakeMeta extends UnaskedPartitions {
                 return CompletableFuture.completedFuture(apply(operation));
             }
             case REFUSED -> {
-                return CompletableFuture.completedFuture(
-                        new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "too few are there")));
+                return CompletableFuture.completedFuture(new Refusal(Reason.NO_QUORUM, "too few are there"));
             }
             case UNKNOWN_BUT_APPLIED -> apply(operation);
             case APPLIED_UNANSWERED -> {
@@ -118,18 +120,20 @@ final class FakeMeta extends UnaskedPartitions {
     }
 
     @Override
-    public synchronized CompletionStage<ReadAnswer> read(
+    public synchronized CompletionStage<GetAnswer> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         if (isDown) {
-            return CompletableFuture.completedFuture(
-                    new ReadAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "nobody leads")));
+            return CompletableFuture.completedFuture(new Refusal(Reason.NO_PRIMARY, "nobody leads"));
         }
-        List<Optional<Value>> values = new ArrayList<>();
+        var outcomes = new ArrayList<GetOutcome>();
         for (byte[] key : keys) {
-            values.add(Optional.ofNullable(data.get(ByteString.copyFrom(key)))
-                    .map(value -> new Value(value.toByteArray(), 1, 0)));
+            var outcome = GetOutcome.newBuilder();
+            Optional.ofNullable(data.get(ByteString.copyFrom(key)))
+                    .ifPresent(
+                            value -> outcome.getValueBuilder().setValue(value).setVersion(1));
+            outcomes.add(outcome.build());
         }
-        return CompletableFuture.completedFuture(new ReadAnswer.Values(values, 0));
+        return CompletableFuture.completedFuture(new GetAnswer.Found(outcomes, 0, new NodeId("n1")));
     }
 
     private WriteAnswer apply(byte[] operation) {

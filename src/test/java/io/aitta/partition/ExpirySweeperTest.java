@@ -12,6 +12,8 @@ import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Membership;
 import io.aitta.core.replication.Status;
 import io.aitta.core.replication.Term;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.store.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -238,7 +240,7 @@ class ExpirySweeperTest {
             mostAtOnce.accumulateAndGet(underWay.size(), Math::max);
             new Thread(() -> {
                         WriteAnswer answer = refusals.getAndDecrement() > 0
-                                ? new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "not now"))
+                                ? new Refusal(Reason.NO_QUORUM, "not now")
                                 : new WriteAnswer.Done(apply(replicas.get(partition), operations.get(0)), 1);
                         underWay.remove(partition);
                         observer.answered(0, answer);

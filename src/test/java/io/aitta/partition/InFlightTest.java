@@ -8,6 +8,8 @@ import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Term;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -42,8 +44,7 @@ class InFlightTest {
     @Test
     void fastWritesAreToldTheirPlaceAtOnceAndLeftOutLater() {
         accept(5, T1, write(here, 1, 0, 2, true), write(here, 2, 0, 1, false));
-        assertThat(here.expectMessageClass(Replica.Ordered.class))
-                .isEqualTo(new Replica.Ordered(5, List.of(new Replica.Range(1, 0, 2))));
+        here.expectMessage(new Replica.Settled(new WriteAnswer.Ordered(5), List.of(new Replica.Range(1, 0, 2))));
         inFlight.applied(at(5), T1, outcomes("a", "b", "c"));
         expectWritten(here, 5, "2/0=c");
         here.expectNoMessage(Duration.ZERO);
@@ -62,12 +63,11 @@ class InFlightTest {
     void whatAnotherPrimaryDisplacedIsRefusedWithAllThatStoodAfterIt() {
         accept(5, T1, write(here, 1, 0, 1, false));
         accept(6, T1, write(here, 1, 1, 1, false), write(here, 9, 0, 1, true));
-        here.expectMessageClass(Replica.Ordered.class);
+        expectSettled(WriteAnswer.Ordered.class, new Replica.Range(9, 0, 1));
         inFlight.applied(at(5), T2, List.of());
         for (int operation = 0; operation < 2; operation++) {
-            var refused = here.expectMessageClass(Replica.Refused.class);
+            var refused = expectSettled(Refusal.class, new Replica.Range(1, operation, 1));
             assertThat(refused.reason()).isEqualTo(Reason.NO_PRIMARY);
-            assertThat(refused.ranges()).containsExactly(new Replica.Range(1, operation, 1));
         }
         inFlight.applied(at(6), T2, List.of());
         here.expectNoMessage(Duration.ZERO);
@@ -78,10 +78,8 @@ class InFlightTest {
         accept(5, T1, write(here, 1, 0, 1, false));
         accept(6, T1, write(here, 1, 1, 1, false));
         accept(5, T2, write(here, 2, 0, 1, false));
-        assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
-                .containsExactly(new Replica.Range(1, 0, 1));
-        assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
-                .containsExactly(new Replica.Range(1, 1, 1));
+        expectSettled(WriteAnswer.Unknown.class, new Replica.Range(1, 0, 1));
+        expectSettled(WriteAnswer.Unknown.class, new Replica.Range(1, 1, 1));
         inFlight.applied(at(5), T2, outcomes("c"));
         expectWritten(here, 5, "2/0=c");
     }
@@ -89,14 +87,12 @@ class InFlightTest {
     @Test
     void whenTheLogFailsAllThatWaitsIsUnknownButWhatWasToldItsPlace() {
         accept(5, T1, write(here, 1, 0, 1, true));
-        here.expectMessageClass(Replica.Ordered.class);
+        expectSettled(WriteAnswer.Ordered.class, new Replica.Range(1, 0, 1));
         accept(6, T1, write(here, 2, 0, 1, false));
         inFlight.propose(List.of(write(here, 3, 0, 1, true)));
         inFlight.answerAllUnknown("failed");
-        assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
-                .containsExactly(new Replica.Range(3, 0, 1));
-        assertThat(here.expectMessageClass(Replica.OutcomesUnknown.class).ranges())
-                .containsExactly(new Replica.Range(2, 0, 1));
+        expectSettled(WriteAnswer.Unknown.class, new Replica.Range(3, 0, 1));
+        expectSettled(WriteAnswer.Unknown.class, new Replica.Range(2, 0, 1));
         here.expectNoMessage(Duration.ZERO);
     }
 
@@ -131,5 +127,11 @@ class InFlightTest {
             }
         }
         assertThat(told.toString().trim()).isEqualTo(outcomes);
+    }
+
+    private <A extends WriteAnswer> A expectSettled(Class<A> kind, Replica.Range range) {
+        var settled = here.expectMessageClass(Replica.Settled.class);
+        assertThat(settled.ranges()).containsExactly(range);
+        return kind.cast(settled.answer());
     }
 }

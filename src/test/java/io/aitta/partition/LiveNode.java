@@ -16,7 +16,7 @@ import io.aitta.metrics.NodeFigures;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.Tracing;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
@@ -205,8 +205,8 @@ public final class LiveNode implements AutoCloseable {
                 .toCompletableFuture()
                 .orTimeout(30, TimeUnit.SECONDS)
                 .join();
-        if (answer instanceof ReadAnswer.Values values) {
-            return values.values().get(0);
+        if (answer instanceof GetAnswer.Found values) {
+            return values.value(0);
         }
         throw new AssertionError(answer);
     }

@@ -13,7 +13,7 @@ import io.aitta.core.replication.Status;
 import io.aitta.core.replication.Term;
 import io.aitta.journal.StalledDisk;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
@@ -71,7 +71,7 @@ class ReplicaLimitsTest extends LiveGroup {
                 .toList();
         var answer = other.router.read(P, keys, ReadLevel.STRONG, System.nanoTime() + TimeUnit.SECONDS.toNanos(10));
         assertThat(answer.toCompletableFuture().orTimeout(20, TimeUnit.SECONDS).join())
-                .isInstanceOfSatisfying(ReadAnswer.Values.class, found -> assertThat(found.values())
+                .isInstanceOfSatisfying(GetAnswer.Found.class, found -> assertThat(found.outcomes())
                         .hasSize(keys.size()));
     }
 

@@ -12,6 +12,8 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.metrics.Stages;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import java.io.IOException;
@@ -62,11 +64,11 @@ class ReplicaMessagesTest {
         survives(new Replica.Written(9, List.of(new Replica.Outcomes(5, 2, List.of(A, B))), new Stages(1, 20, 300, 4)));
         survives(new Replica.Written(
                 12, List.of(new Replica.Outcomes(1, 0, List.of(A)), new Replica.Outcomes(2, 5, List.of(B, A)))));
-        survives(new Replica.Ordered(12, List.of(new Replica.Range(1, 2, 3))));
+        survives(new Replica.Settled(new WriteAnswer.Ordered(12), List.of(new Replica.Range(1, 2, 3))));
         survives(new Replica.ReadValues(
                 4, 12, true, Statuses.N2, List.of(got("a", 5), GetOutcome.getDefaultInstance())));
-        survives(new Replica.Refused(Reason.TOO_STALE, "why", List.of(new Replica.Range(4, 0, 1))));
-        survives(new Replica.OutcomesUnknown("why", List.of(new Replica.Range(1, 0, 2))));
+        survives(new Replica.Settled(new Refusal(Reason.TOO_STALE, "why"), List.of(new Replica.Range(4, 0, 1))));
+        survives(new Replica.Settled(new WriteAnswer.Unknown("why"), List.of(new Replica.Range(1, 0, 2))));
     }
 
     @Test
@@ -78,7 +80,7 @@ class ReplicaMessagesTest {
 
     @Test
     void aMessageThatIsCutOffIsRefused() {
-        var message = new Replica.Ordered(12, List.of(new Replica.Range(1, 2, 3)));
+        var message = new Replica.Settled(new WriteAnswer.Ordered(12), List.of(new Replica.Range(1, 2, 3)));
         var bytes = bytesOf(message);
         assertThatThrownBy(() -> read(Arrays.copyOf(bytes, bytes.length - 2), message))
                 .isInstanceOf(JsonProcessingException.class);

@@ -23,6 +23,7 @@ import io.aitta.core.replication.Term;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.peer.Bundle.Letter;
 import io.aitta.partition.peer.NodeClock;
 import io.aitta.partition.peer.NodeDirectory;
@@ -161,9 +162,8 @@ class ReplicaTest {
     void whatFindsNoRoomIsRefusedAndTheRestOfItsCallIsNot() {
         write(6, false);
         write(4, false);
-        var refused = asker.expectMessageClass(Replica.Refused.class);
+        var refused = refusalOf(new Replica.Range(2, 2, 2));
         assertThat(refused.reason()).isEqualTo(Reason.OVERLOADED);
-        assertThat(refused.ranges()).containsExactly(new Replica.Range(2, 2, 2));
         assertThat(refused.message()).contains("8 writes");
 
         becomes(Statuses.primary(N1, 1));
@@ -195,8 +195,7 @@ class ReplicaTest {
         inFlight.propose(propose().writes());
         inFlight.accepted(new LogIndex(2), new Term(1));
         inFlight.applied(new LogIndex(2), new Term(2), List.of());
-        var refused = asker.expectMessageClass(Replica.Refused.class);
-        assertThat(refused.ranges()).containsExactly(new Replica.Range(1, 0, 2));
+        var refused = refusalOf(new Replica.Range(1, 0, 2));
         assertThat(refused.reason()).isEqualTo(Reason.NO_PRIMARY);
     }
 
@@ -210,9 +209,8 @@ class ReplicaTest {
                 Operations.set(key, key, null),
                 Operations.deleteRange(KeySpan.ALL, null));
         front.tell(Requests.write(1, 0, false, 30_000, asker.getRef(), 0, operations));
-        var refused = asker.expectMessageClass(Replica.Refused.class);
+        var refused = refusalOf(new Replica.Range(1, 1, 1));
         assertThat(refused.reason()).isEqualTo(Reason.DISK_FULL);
-        assertThat(refused.ranges()).containsExactly(new Replica.Range(1, 1, 1));
         assertThat(refused.message()).contains("node n3", "Delete data");
         assertThat(proposed()).containsExactly("1/0", "1/2");
 
@@ -226,9 +224,9 @@ class ReplicaTest {
     void aMinorityRefusesWritesAndStrongReadsAtOnce() {
         becomes(Statuses.cutOff(1));
         write(2, false);
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.NO_QUORUM);
+        assertThat(refusal().reason()).isEqualTo(Reason.NO_QUORUM);
         read(ReadLevel.STRONG);
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.NO_QUORUM);
+        assertThat(refusal().reason()).isEqualTo(Reason.NO_QUORUM);
     }
 
     /** This node's own disk may hang too, without a write that would show it. */
@@ -237,7 +235,7 @@ class ReplicaTest {
         stalled = Set.of(N2, N3);
         becomes(Statuses.cutOff(1));
         write(2, false);
-        var refused = asker.expectMessageClass(Replica.Refused.class);
+        var refused = refusal();
         assertThat(refused.reason()).isEqualTo(Reason.DISK_STALLED);
         assertThat(refused.message()).contains("the disks of [n2, n3] hang");
     }
@@ -248,28 +246,28 @@ class ReplicaTest {
         write(1, false);
         propose();
         front.tell(Requests.write(9, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.DEADLINE_EXCEEDED);
+        assertThat(refusal().reason()).isEqualTo(Reason.DEADLINE_EXCEEDED);
     }
 
     @Test
     void whatFindsNoPrimaryInTimeIsRefused() {
         front.tell(Requests.write(1, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(refusal().reason()).isEqualTo(Reason.NO_PRIMARY);
     }
 
     @Test
     void whatWasPassedOnTooOftenIsRefused() {
         becomes(Statuses.secondaryOf(N2, 1));
         front.tell(Requests.write(1, 0, false, 5_000, asker.getRef(), 16, List.of(new byte[1])));
-        assertThat(asker.expectMessageClass(Replica.Refused.class).message()).contains("passed on 16 times");
+        assertThat(refusal().message()).contains("passed on 16 times");
     }
 
     @Test
     void theRefusalOfAMinorityNamesWhoCannotBeReached() {
         becomes(Statuses.cutOff(1));
         write(1, false);
-        assertThat(asker.expectMessageClass(Replica.Refused.class).message())
-                .contains("[n1, n2, n3]", "[n2, n3] cannot be reached from n1");
+        assertThat(refusal().message())
+                .contains("n1 reaches no majority of the voters [n1, n2, n3]", "[n2, n3] cannot be reached");
         becomes(Statuses.primary(N1, 1));
         write(1, false);
         assertThat(proposed()).containsExactly("2/0");
@@ -623,8 +621,18 @@ class ReplicaTest {
         assertThat(proposed()).containsExactly("1/0");
     }
 
+    private Refusal refusal() {
+        return (Refusal) asker.expectMessageClass(Replica.Settled.class).answer();
+    }
+
+    private Refusal refusalOf(Replica.Range range) {
+        var settled = asker.expectMessageClass(Replica.Settled.class);
+        assertThat(settled.ranges()).containsExactly(range);
+        return (Refusal) settled.answer();
+    }
+
     private void expectUnreadable() {
-        var refused = asker.expectMessageClass(Replica.Refused.class);
+        var refused = refusal();
         assertThat(refused.reason()).isEqualTo(Reason.NO_PRIMARY);
         assertThat(refused.message()).contains("could not be read", "a block is damaged");
     }
@@ -632,7 +640,7 @@ class ReplicaTest {
     @Test
     void readsThatWaitAreBounded() {
         IntStream.range(0, 3).forEach(i -> read(ReadLevel.STRONG));
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.OVERLOADED);
+        assertThat(refusal().reason()).isEqualTo(Reason.OVERLOADED);
     }
 
     @Test
@@ -642,8 +650,8 @@ class ReplicaTest {
         // This gives the replica time to receive both requests.
         asker.expectNoMessage(Duration.ofMillis(20));
         KIT.stop(front);
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.STOPPING);
-        assertThat(asker.expectMessageClass(Replica.Refused.class).reason()).isEqualTo(Reason.STOPPING);
+        assertThat(refusal().reason()).isEqualTo(Reason.STOPPING);
+        assertThat(refusal().reason()).isEqualTo(Reason.STOPPING);
     }
 
     // ---- helpers ------------------------------------------------------------------------------------------------

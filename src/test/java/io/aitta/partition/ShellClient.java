@@ -7,8 +7,9 @@ import io.aitta.core.kv.Operations;
 import io.aitta.history.Answer;
 import io.aitta.history.Operation;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import java.nio.charset.StandardCharsets;
@@ -108,15 +109,14 @@ final class ShellClient {
                         ReadLevel.STRONG,
                         asked.deadline(DEADLINE))
                 .thenAccept(answer -> {
-                    if (answer instanceof ReadAnswer.Values values) {
+                    if (answer instanceof GetAnswer.Found values) {
                         ok(
                                 call,
-                                values.values()
-                                        .get(0)
+                                values.value(0)
                                         .map(value -> Answer.value(nameOf(value.bytes())))
                                         .orElseGet(Answer::absent));
                     } else {
-                        refused(call, ((ReadAnswer.Refused) answer).refusal());
+                        refused(call, (Refusal) answer);
                     }
                 });
     }
@@ -150,8 +150,8 @@ final class ShellClient {
     private void answered(int call, WriteAnswer answer) {
         if (answer instanceof WriteAnswer.Done done) {
             ok(call, answerOf(done));
-        } else if (answer instanceof WriteAnswer.Refused refused) {
-            refused(call, refused.refusal());
+        } else if (answer instanceof Refusal refused) {
+            refused(call, refused);
         } else {
             end(call);
             world.history.unknown(call);

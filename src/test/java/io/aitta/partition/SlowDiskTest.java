@@ -13,6 +13,7 @@ import io.aitta.core.replication.Term;
 import io.aitta.journal.StalledDisk;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import java.time.Duration;
 import java.util.List;
@@ -131,8 +132,7 @@ class SlowDiskTest extends LiveGroup {
     }
 
     private static void assertRefused(CompletableFuture<WriteAnswer> answer, String reason) {
-        assertThat(answer.join()).isInstanceOfSatisfying(WriteAnswer.Refused.class, refused -> assertThat(
-                        refused.refusal().message())
+        assertThat(answer.join()).isInstanceOfSatisfying(Refusal.class, refused -> assertThat(refused.message())
                 .contains(reason));
     }
 

@@ -34,7 +34,7 @@ public abstract class UnaskedPartitions implements PartitionAccess {
     }
 
     @Override
-    public CompletionStage<ReadAnswer> read(
+    public CompletionStage<GetAnswer> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         throw unexpected("reads");
     }

@@ -8,7 +8,7 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import java.nio.charset.StandardCharsets;
@@ -156,10 +156,9 @@ class UnseenMovesTest {
                                 P, List.of(key.getBytes(StandardCharsets.UTF_8)), ReadLevel.STRONG, deadline());
                     })
                     .whenComplete((answer, failure) -> {
-                        boolean same = answer instanceof ReadAnswer.Values values
-                                && values.values().get(0).isPresent()
-                                && new String(values.values().get(0).get().bytes(), StandardCharsets.UTF_8)
-                                        .equals(value);
+                        boolean same = answer instanceof GetAnswer.Found values
+                                && values.value(0).isPresent()
+                                && new String(values.value(0).get().bytes(), StandardCharsets.UTF_8).equals(value);
                         if (!same) {
                             failures.add(failure != null ? failure : answer);
                         }

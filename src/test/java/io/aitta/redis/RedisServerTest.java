@@ -68,7 +68,7 @@ class RedisServerTest {
         client.send("SET", "soon", "2");
         client.send("GET", "soon");
         client.send("PING");
-        late.complete(new WriteAnswer.Refused(new Refusal(Reason.DISK_FULL, "no room")));
+        late.complete(new Refusal(Reason.DISK_FULL, "no room"));
         assertThat(client.reply()).isEqualTo("-OOM no room");
         assertThat(client.reply()).isEqualTo("OK");
         assertThat(client.reply()).isEqualTo("2");
@@ -186,8 +186,7 @@ class RedisServerTest {
             var stamp = operation.getSession();
             return stamp.getSequence() < stamp.getAcknowledgedBelow() + 3
                     ? null
-                    : CompletableFuture.completedFuture(
-                            new WriteAnswer.Refused(new Refusal(Reason.OVERLOADED, "no more at once")));
+                    : CompletableFuture.completedFuture(new Refusal(Reason.OVERLOADED, "no more at once"));
         };
         client.write("INCR few\r\n".repeat(200));
         for (long i = 1; i <= 200; i++) {
@@ -234,9 +233,7 @@ class RedisServerTest {
     void aWriteThatIsSentAgainDoesNotComeAfterALaterOne() {
         var tries = new AtomicInteger();
         open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
-            case 1 ->
-                CompletableFuture.completedFuture(
-                        new WriteAnswer.Refused(new Refusal(Reason.OVERLOADED, "no more at once")));
+            case 1 -> CompletableFuture.completedFuture(new Refusal(Reason.OVERLOADED, "no more at once"));
             case 2 -> {
                 open.partitions.apply(partition, operation);
                 yield CompletableFuture.completedFuture(new WriteAnswer.Unknown("its answer was lost"));
@@ -251,8 +248,8 @@ class RedisServerTest {
 
     @Test
     void aPartitionThatStaysAwayIsToldBeforeLong() {
-        open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
-                new WriteAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "nobody there")));
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(new Refusal(Reason.NO_PRIMARY, "nobody there"));
         assertThat(client.call("SET", "a", "1")).isEqualTo("-CLUSTERDOWN nobody there");
         assertThat(client.call("PING")).isEqualTo("PONG");
     }
@@ -264,7 +261,7 @@ class RedisServerTest {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
                 tries.incrementAndGet() == 1
                         ? new WriteAnswer.Unknown("its node was lost")
-                        : new WriteAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "nobody there")));
+                        : new Refusal(Reason.NO_PRIMARY, "nobody there"));
         assertThat(client.call("INCR", "a"))
                 .isEqualTo("-UNKNOWN the write may or may not have been done: nobody there");
     }
@@ -304,7 +301,7 @@ class RedisServerTest {
             last.send("SET", "a", "1");
             arrived.join();
             var closed = closing.server.close(Duration.ofSeconds(10)).toCompletableFuture();
-            late.complete(new WriteAnswer.Refused(new Refusal(Reason.DISK_FULL, "no room")));
+            late.complete(new Refusal(Reason.DISK_FULL, "no room"));
             assertThat(last.reply()).isEqualTo("-OOM no room");
             assertThat(last.isClosed()).isTrue();
             closed.join();

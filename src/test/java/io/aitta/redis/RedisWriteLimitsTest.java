@@ -37,8 +37,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(60)
 class RedisWriteLimitsTest {
     private static final WriteAnswer LOST = new WriteAnswer.Unknown("its answer was lost");
-    private static final WriteAnswer FULL = new WriteAnswer.Refused(new Refusal(Reason.OVERLOADED, "queue full"));
-    private static final WriteAnswer AWAY = new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "no majority"));
+    private static final WriteAnswer FULL = new Refusal(Reason.OVERLOADED, "queue full");
+    private static final WriteAnswer AWAY = new Refusal(Reason.NO_QUORUM, "no majority");
 
     private final OpenRedisServer open = new OpenRedisServer(FakeTopology.of(3, "default", 16), Protection.NONE, 8);
     private final RespClient client = open.client();

@@ -5,7 +5,7 @@ import io.aitta.core.PartitionId;
 import io.aitta.gateway.Call;
 import io.aitta.gateway.keys.PartitionRequest;
 import io.aitta.partition.PartitionAccess;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -105,7 +105,7 @@ final class CallBatch {
             }
         }
 
-        private void read(ReadAnswer answer, Throwable failure) {
+        private void read(GetAnswer answer, Throwable failure) {
             for (int i = 0; i < calls.size(); i++) {
                 int position = i;
                 One one = calls.get(i);

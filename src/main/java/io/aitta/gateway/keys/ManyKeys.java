@@ -12,7 +12,8 @@ import io.aitta.gateway.Routing;
 import io.aitta.gateway.RoutingTable;
 import io.aitta.gateway.RoutingTable.TableRoutes;
 import io.aitta.partition.PartitionAccess;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.KeyDelete;
@@ -226,9 +227,9 @@ public record ManyKeys(PartitionAccess partitions, Routing routing, RequestCheck
             }
 
             /** Stores the result of one read. If it was refused, the partition's other keys get the same error. */
-            private void fill(ReadAnswer answer) {
-                if (answer instanceof ReadAnswer.Refused refused) {
-                    var problem = Problem.of(refused.refusal());
+            private void fill(GetAnswer answer) {
+                if (answer instanceof Refusal refused) {
+                    var problem = Problem.of(refused);
                     KeyRead failed =
                             KeyRead.newBuilder().setError(problem.toKeyError()).build();
                     while (next < keys.size()) {
@@ -236,12 +237,13 @@ public record ManyKeys(PartitionAccess partitions, Routing routing, RequestCheck
                     }
                     return;
                 }
-                var values = (ReadAnswer.Values) answer;
+                var values = (GetAnswer.Found) answer;
                 wasRead = true;
                 index = Math.max(index, values.index());
-                values.values()
-                        .forEach(value -> reads[positions.get(next++)] =
-                                value.map(MultiRead.this::found).orElse(KeyRead.getDefaultInstance()));
+                for (int i = 0; i < values.outcomes().size(); i++) {
+                    reads[positions.get(next++)] =
+                            values.value(i).map(MultiRead.this::found).orElse(KeyRead.getDefaultInstance());
+                }
             }
         }
 

@@ -9,8 +9,9 @@ import io.aitta.gateway.Problem;
 import io.aitta.gateway.Routing.Target;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ResponseHeader;
@@ -103,13 +104,12 @@ public sealed interface PartitionRequest<R extends Message> {
          * @param position the position of the key in the read, from 0
          * @throws Problem if the read was refused
          */
-        public R response(ReadAnswer answer, int position) {
-            if (answer instanceof ReadAnswer.Refused refused) {
-                throw Problem.of(refused.refusal());
+        public R response(GetAnswer answer, int position) {
+            if (answer instanceof Refusal refused) {
+                throw Problem.of(refused);
             }
-            var values = (ReadAnswer.Values) answer;
-            return toResponse.apply(
-                    target.header(values.index()), values.values().get(position));
+            var values = (GetAnswer.Found) answer;
+            return toResponse.apply(target.header(values.index()), values.value(position));
         }
     }
 
@@ -123,8 +123,8 @@ public sealed interface PartitionRequest<R extends Message> {
         if (answer instanceof WriteAnswer.Ordered) {
             return onlyOrdered;
         }
-        if (answer instanceof WriteAnswer.Refused refused) {
-            throw Problem.of(refused.refusal());
+        if (answer instanceof Refusal refused) {
+            throw Problem.of(refused);
         }
         if (answer instanceof WriteAnswer.Unknown unknown) {
             throw Problem.outcomeUnknown(unknown.message(), call.isExpired());

@@ -15,6 +15,7 @@ import io.aitta.gateway.keys.ReadFreshness;
 import io.aitta.gateway.keys.RequestChecks;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.CountAnswer;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.CountRequest;
@@ -113,8 +114,8 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestC
     }
 
     private static CountAnswer.Counted counted(CountAnswer answer) {
-        if (answer instanceof CountAnswer.Refused refused) {
-            throw Problem.of(refused.refusal());
+        if (answer instanceof Refusal refused) {
+            throw Problem.of(refused);
         }
         return (CountAnswer.Counted) answer;
     }

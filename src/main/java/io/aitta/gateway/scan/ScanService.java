@@ -11,6 +11,7 @@ import io.aitta.gateway.RoutingTable.TableRoutes;
 import io.aitta.gateway.keys.ExpiryClock;
 import io.aitta.gateway.keys.ReadFreshness;
 import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.proto.v1.ScanEntry;
@@ -181,7 +182,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                                 return take(from, page);
                             }
                             if (reads == 1) {
-                                throw Problem.of(((ScanAnswer.Refused) answer).refusal());
+                                throw Problem.of((Refusal) answer);
                             }
                             // Entries that were found before are sent. The next page starts where this one was refused.
                             return finish();

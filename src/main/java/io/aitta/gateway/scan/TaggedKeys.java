@@ -78,8 +78,8 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
         var query = new ScanQuery(
                 part.span(), part.tag(), after, PAGE_ROWS, PAGE_BYTES, keysOnly, snapshot.get(), false, false);
         return partitions.scan(partition, query, level, call.deadlineNanos()).thenCompose(answer -> {
-            if (answer instanceof ScanAnswer.Refused refused) {
-                throw problem(refused.refusal());
+            if (answer instanceof Refusal refused) {
+                throw problem(refused);
             }
             var page = (ScanAnswer.Page) answer;
             ByteString next = page.rows().next();

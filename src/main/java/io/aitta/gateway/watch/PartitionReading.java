@@ -9,6 +9,7 @@ import io.aitta.gateway.Problem;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.ChangesAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.proto.v1.BackupBegin;
@@ -111,8 +112,8 @@ final class PartitionReading {
         return partitions
                 .changes(partition, after, PIECE_BYTES, snapshot, System.nanoTime() + pieceNanos)
                 .thenCompose(answer -> {
-                    if (answer instanceof ChangesAnswer.Refused refused) {
-                        throw Problem.of(refused.refusal());
+                    if (answer instanceof Refusal refused) {
+                        throw Problem.of(refused);
                     }
                     return answer instanceof ChangesAnswer.Page page && takeChanges(page)
                             ? CompletableFuture.completedFuture(null)
@@ -172,8 +173,8 @@ final class PartitionReading {
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + pieceNanos)
                 .thenAccept(answer -> {
-                    if (answer instanceof ScanAnswer.Refused refused) {
-                        throw Problem.of(refused.refusal());
+                    if (answer instanceof Refusal refused) {
+                        throw Problem.of(refused);
                     }
                     takeRows((ScanAnswer.Page) answer);
                 });

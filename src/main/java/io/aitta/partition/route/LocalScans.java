@@ -1,6 +1,7 @@
 package io.aitta.partition.route;
 
 import com.google.protobuf.ByteString;
+import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.hash.KeyHash;
 import io.aitta.partition.LocalReplica;
@@ -13,7 +14,6 @@ import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.ReplicaWiring;
 import io.aitta.partition.route.OpenScans.Snapshot;
 import io.aitta.partition.route.OpenScans.Taken;
-import io.aitta.partition.route.ScanServer.Reply;
 import io.aitta.partition.route.ScanServer.SnapshotId;
 import io.aitta.store.ReplicaStore;
 import java.util.Arrays;
@@ -66,7 +66,7 @@ public final class LocalScans {
     }
 
     /** Calls {@code reply} once, on this thread or another. */
-    void answer(ScanServer.Request request, Consumer<Reply> reply) {
+    void answer(ScanServer.Request request, Consumer<CborMessage> reply) {
         var id = request.partition();
         long number = request.snapshot();
         var replica = replicas.get(id);
@@ -81,7 +81,7 @@ public final class LocalScans {
         } else if (taken == Taken.Gone.INSTANCE) {
             reply.accept(new ScanServer.NoSnapshot());
         } else {
-            reply.accept(refused(
+            reply.accept(new Refusal(
                     Reason.OVERLOADED,
                     number == 0
                             ? "node " + self + " has too many open scans (aitta.scan.snapshots)"
@@ -89,22 +89,19 @@ public final class LocalScans {
         }
     }
 
-    private static Reply refused(Reason reason, String message) {
-        return new ScanServer.Refused(new Refusal(reason, message));
-    }
-
-    private void execute(ScanServer.Request request, LocalReplica replica, Snapshot snapshot, Consumer<Reply> reply) {
+    private void execute(
+            ScanServer.Request request, LocalReplica replica, Snapshot snapshot, Consumer<CborMessage> reply) {
         try {
             executor.execute(() -> reply.accept(work(request, replica, snapshot)));
         } catch (RejectedExecutionException stopped) {
             openScans.end(snapshot);
-            reply.accept(refused(Reason.STOPPING, "node " + self + " is stopping"));
+            reply.accept(new Refusal(Reason.STOPPING, "node " + self + " is stopping"));
         }
     }
 
     /** Reads a page. The snapshot is given back before the answer is sent, because the next request may come immediately. */
-    private Reply work(ScanServer.Request request, LocalReplica replica, Snapshot snapshot) {
-        Reply reply = null;
+    private CborMessage work(ScanServer.Request request, LocalReplica replica, Snapshot snapshot) {
+        CborMessage reply = null;
         try {
             if (request instanceof ScanServer.Scan scan) {
                 reply = scan(scan, replica, snapshot);
@@ -116,7 +113,7 @@ public final class LocalScans {
             return reply;
         } catch (RuntimeException failure) {
             log.warn("Reading {} for a scan failed", request.partition(), failure);
-            return new ScanServer.Refused(replica.unreadable(failure));
+            return replica.unreadable(failure);
         } finally {
             release(snapshot, request, reply);
         }
@@ -126,13 +123,11 @@ public final class LocalScans {
      * Gives a snapshot back or closes it. The snapshot of a scan with only one page is closed, because a retry can take
      * a new one.
      */
-    private void release(Snapshot snapshot, ScanServer.Request request, Reply reply) {
+    private void release(Snapshot snapshot, ScanServer.Request request, CborMessage reply) {
         boolean goesOn =
-                reply instanceof ScanServer.Rows rows && !rows.page().snapshot().isEmpty()
-                        || reply instanceof ScanServer.ChangedRows changed
-                                && changed.page()
-                                        .filter(page -> !page.snapshot().isEmpty())
-                                        .isPresent();
+                reply instanceof ScanAnswer.Page rows && !rows.snapshot().isEmpty()
+                        || reply instanceof ChangesAnswer.Page changed
+                                && !changed.snapshot().isEmpty();
         if (goesOn) {
             openScans.giveBack(snapshot);
         } else if (reply != null && request.snapshot() != 0) {
@@ -142,7 +137,7 @@ public final class LocalScans {
         }
     }
 
-    private Reply scan(ScanServer.Scan request, LocalReplica replica, Snapshot snapshot) {
+    private CborMessage scan(ScanServer.Scan request, LocalReplica replica, Snapshot snapshot) {
         if (!open(request, replica, snapshot)) {
             return new ScanServer.NoSnapshot();
         }
@@ -161,12 +156,12 @@ public final class LocalScans {
                         query.keysOnly(),
                         replica.nowMillis());
         var mark = view.mark();
-        return new ScanServer.Rows(new ScanAnswer.Page(
+        return new ScanAnswer.Page(
                 page,
                 nameOf(snapshot, page.next() != null),
                 mark.getAppliedIndex(),
                 mark.getAppliedTerm(),
-                mark.getTimestampMillis()));
+                mark.getTimestampMillis());
     }
 
     /** The name under which the next page is requested; empty if none follows. */
@@ -186,29 +181,29 @@ public final class LocalScans {
         return snapshot.view() != null;
     }
 
-    private Reply changes(ScanServer.ReadChanges request, LocalReplica replica, Snapshot snapshot) {
+    private CborMessage changes(ScanServer.ReadChanges request, LocalReplica replica, Snapshot snapshot) {
         if (!open(request, replica, snapshot)) {
             return new ScanServer.NoSnapshot();
         }
         var mark = snapshot.view().mark();
         var found = snapshot.view().changes(request.after(), Math.min(request.maxBytes(), MAX_BYTES));
-        return new ScanServer.ChangedRows(found.map(changes -> new ChangesAnswer.Page(
-                changes,
-                nameOf(snapshot, changes.lookedAtTo() < mark.getAppliedIndex()),
-                mark.getAppliedIndex(),
-                mark.getAppliedTerm(),
-                mark.getTimestampMillis())));
+        return found.<ChangesAnswer>map(changes -> new ChangesAnswer.Page(
+                        changes,
+                        nameOf(snapshot, changes.lookedAtTo() < mark.getAppliedIndex()),
+                        mark.getAppliedIndex(),
+                        mark.getAppliedTerm(),
+                        mark.getTimestampMillis()))
+                .orElseGet(ChangesAnswer.Forgotten::new);
     }
 
-    private Reply count(ScanServer.Count request, LocalReplica replica) {
-        return replica.read(
+    private CborMessage count(ScanServer.Count request, LocalReplica replica) {
+        return replica.<CborMessage>read(
                         replica.asChosen(request.level()),
                         leased -> {
                             var estimate = replica.store().estimate(request.span(), replica.nowMillis());
                             return new CountAnswer.Counted(estimate, replica.newestIndex());
                         },
                         unused -> {})
-                .<Reply>map(ScanServer.Counted::new)
                 .orElseGet(ScanServer.NoSnapshot::new);
     }
 

@@ -6,6 +6,8 @@ import io.aitta.core.Sizes;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.PartitionAccess;
+import io.aitta.partition.PartitionAccess.Refusal;
+import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.partition.Placements;
 import io.aitta.partition.Replica;
 import io.aitta.partition.ReplicaRefs;
@@ -21,7 +23,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiPredicate;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -158,7 +159,7 @@ public final class PartitionRouter implements PartitionAccess {
                 }
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
-                return CompletableFuture.completedFuture(new GetAnswer.Refused(local.unreadable(failure)));
+                return CompletableFuture.completedFuture(local.unreadable(failure));
             }
         }
         var read = new PendingRequest.Read(partition, nowNanos(), deadlineNanos, gets, level);
@@ -191,17 +192,17 @@ public final class PartitionRouter implements PartitionAccess {
 
     private void send(PendingRequest request, Optional<NodeId> to, Sender sender) {
         if (request.deadlineNanos - nowNanos() <= 0) {
-            refuse(request, Reason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun");
+            request.settle(new Refusal(Reason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
             return;
         }
         if (to.isEmpty()) {
-            request.refused(0, request.count(), nobodyToAsk(request.partition));
+            request.settle(nobodyToAsk(request.partition));
             return;
         }
         var node = to.get();
         var stall = stall();
         if (stall.isPresent() && (node.equals(self) || stall.get().blocksThreads())) {
-            refuse(request, Reason.DISK_STALLED, stall.get().reason());
+            request.settle(new Refusal(Reason.DISK_STALLED, stall.get().reason()));
             return;
         }
         long correlation = lastCorrelation.incrementAndGet();
@@ -221,15 +222,9 @@ public final class PartitionRouter implements PartitionAccess {
         if (holders.isEmpty()) {
             return new Refusal(Reason.PARTITION_NOT_FOUND, "there is no partition " + partition);
         }
-        var stalled = holders.stream().filter(calls::isStalled).toList();
-        var message = "none of " + holders + ", the nodes that hold " + partition + ", can be reached from " + self;
-        return stalled.isEmpty()
-                ? new Refusal(Reason.NO_QUORUM, message)
-                : new Refusal(Reason.DISK_STALLED, "the disks of " + stalled + " hang, so " + message);
-    }
-
-    private static void refuse(PendingRequest request, Reason reason, String message) {
-        request.refused(0, request.count(), new Refusal(reason, message));
+        return Refusal.unreachable(
+                holders.stream().filter(calls::isStalled).toList(),
+                "none of " + holders + ", the nodes that hold " + partition + ", can be reached from " + self);
     }
 
     /**
@@ -292,22 +287,19 @@ public final class PartitionRouter implements PartitionAccess {
     private void take(Replica.Answer answer) {
         if (answer instanceof Replica.Written written) {
             written.outcomes().forEach(outcomes -> take(outcomes, written));
-        } else if (answer instanceof Replica.Ordered ordered) {
-            finish(
-                    ordered.ranges(),
-                    (request, range) -> request instanceof PendingRequest.Writes writes
-                            && writes.ordered(range.first(), range.count(), ordered.index()));
         } else if (answer instanceof Replica.ReadValues values) {
             if (waiting.remove(values.correlation()) instanceof PendingRequest.Read read) {
                 take(read, values);
             }
-        } else if (answer instanceof Replica.Refused refused) {
-            var refusal = new Refusal(refused.reason(), refused.message());
-            finish(refused.ranges(), (request, range) -> request.refused(range.first(), range.count(), refusal));
-        } else if (answer instanceof Replica.OutcomesUnknown unknown) {
-            finish(
-                    unknown.ranges(),
-                    (request, range) -> request.unknown(range.first(), range.count(), unknown.message()));
+        } else if (answer instanceof Replica.Settled settled) {
+            settled.ranges().forEach(range -> take(range, settled.answer()));
+        }
+    }
+
+    private void take(Replica.Range range, WriteAnswer answer) {
+        var request = waiting.get(range.request());
+        if (request != null && request.settle(range.first(), range.count(), answer)) {
+            waiting.remove(range.request());
         }
     }
 
@@ -337,23 +329,13 @@ public final class PartitionRouter implements PartitionAccess {
         }
     }
 
-    /** @param how answers a part of a request, and tells whether the whole request is answered now */
-    private void finish(List<Replica.Range> ranges, BiPredicate<PendingRequest, Replica.Range> how) {
-        for (var range : ranges) {
-            var request = waiting.get(range.request());
-            if (request != null && how.test(request, range)) {
-                waiting.remove(range.request());
-            }
-        }
-    }
-
     private void sweep() {
         stall().ifPresent(stall -> giveUpOn(self, stall.reason()));
         long now = nowNanos();
         waiting.forEach((correlation, request) -> {
             if (request.deadlineNanos + GRACE_NANOS - now <= 0 && waiting.remove(correlation, request)) {
-                request.unknown(
-                        0, request.count(), "no answer from partition " + request.partition + " before the deadline");
+                request.settle(new WriteAnswer.Unknown(
+                        "no answer from partition " + request.partition + " before the deadline"));
             }
         });
     }
@@ -375,7 +357,7 @@ public final class PartitionRouter implements PartitionAccess {
                 if (request instanceof PendingRequest.Read read) {
                     sendRead(read);
                 } else {
-                    request.unknown(0, request.count(), why);
+                    request.settle(new WriteAnswer.Unknown(why));
                 }
             }
         });

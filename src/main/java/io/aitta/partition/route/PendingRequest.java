@@ -2,6 +2,7 @@ package io.aitta.partition.route;
 
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.Sizes;
 import io.aitta.metrics.Stages;
 import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
@@ -40,18 +41,15 @@ abstract class PendingRequest {
     }
 
     /**
-     * Refuses a part of the request: nothing has happened.
+     * Gives consecutive operations the same answer.
      *
-     * @param first position of the first refused operation; 0 for a request with a single part
+     * @param first position of the first of them; 0 for a read
      * @return whether the whole request is answered now
      */
-    abstract boolean refused(int first, int count, Refusal refusal);
+    abstract boolean settle(int first, int count, WriteAnswer answer);
 
-    /** The operations may have happened. For requests that change nothing this is the same as {@link #refused}. */
-    abstract boolean unknown(int first, int count, String message);
-
-    /** The number of positions in this request. */
-    abstract int count();
+    /** Gives this answer to all that has none yet. */
+    abstract void settle(WriteAnswer answer);
 
     /** A read. If its keys or their values are too large for one message, it is done in parts. */
     static final class Read extends PendingRequest {
@@ -67,27 +65,14 @@ abstract class PendingRequest {
             this.level = level;
         }
 
-        @Override
-        int count() {
-            return 1;
-        }
-
         /**
          * Returns the next get operations that have no outcome yet: as many as fit into {@code maxBytes}, but at least
          * one.
          */
         List<GetOperation> rest(int maxBytes) {
             int begin = outcomes.size();
-            int end = begin;
-            long bytes = 0;
-            while (end < gets.size()) {
-                bytes += gets.get(end).getSerializedSize();
-                if (bytes > maxBytes && end > begin) {
-                    break;
-                }
-                end++;
-            }
-            return List.copyOf(gets.subList(begin, end));
+            return List.copyOf(
+                    gets.subList(begin, Sizes.fittingEnd(gets, begin, GetOperation::getSerializedSize, maxBytes)));
         }
 
         /** @return whether the read is answered now */
@@ -101,14 +86,18 @@ abstract class PendingRequest {
         }
 
         @Override
-        boolean refused(int first, int many, Refusal refusal) {
-            answer.complete(new GetAnswer.Refused(isForWantOfPrimary(refusal) ? tooStale(refusal) : refusal));
+        boolean settle(int first, int many, WriteAnswer given) {
+            settle(given);
             return true;
         }
 
+        /** A read changes nothing, so an unknown outcome is a refusal. */
         @Override
-        boolean unknown(int first, int many, String message) {
-            return refused(first, many, new Refusal(Reason.NO_PRIMARY, message));
+        void settle(WriteAnswer given) {
+            var refusal = given instanceof WriteAnswer.Unknown unknown
+                    ? new Refusal(Reason.NO_PRIMARY, unknown.message())
+                    : (Refusal) given;
+            answer.complete(isForWantOfPrimary(refusal) ? tooStale(refusal) : refusal);
         }
 
         /** Whether the read was refused because no primary could confirm that a replica is fresh enough. */
@@ -142,12 +131,7 @@ abstract class PendingRequest {
             this.answered = new BitSet(count);
         }
 
-        @Override
-        int count() {
-            return count;
-        }
-
-        /** @return whether all positions are answered; the same for the other methods */
+        /** @return whether all positions are answered */
         boolean done(int first, List<byte[]> outcomes, long index, Stages stages) {
             for (int i = 0; i < outcomes.size(); i++) {
                 answer(first + i, new WriteAnswer.Done(outcomes.get(i), index, stages));
@@ -155,21 +139,13 @@ abstract class PendingRequest {
             return missing == 0;
         }
 
-        boolean ordered(int first, int many, long index) {
-            return answer(first, many, new WriteAnswer.Ordered(index));
+        @Override
+        void settle(WriteAnswer answer) {
+            settle(0, count, answer);
         }
 
         @Override
-        boolean refused(int first, int many, Refusal refusal) {
-            return answer(first, many, new WriteAnswer.Refused(refusal));
-        }
-
-        @Override
-        boolean unknown(int first, int many, String message) {
-            return answer(first, many, new WriteAnswer.Unknown(message));
-        }
-
-        private boolean answer(int first, int many, WriteAnswer answer) {
+        boolean settle(int first, int many, WriteAnswer answer) {
             for (int i = 0; i < many; i++) {
                 answer(first + i, answer);
             }

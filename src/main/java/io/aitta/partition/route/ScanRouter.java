@@ -1,5 +1,6 @@
 package io.aitta.partition.route;
 
+import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
@@ -13,7 +14,6 @@ import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.partition.peer.NodeCalls;
-import io.aitta.partition.route.ScanServer.Reply;
 import io.aitta.partition.route.ScanServer.SnapshotId;
 import java.time.Duration;
 import java.util.List;
@@ -38,7 +38,7 @@ final class ScanRouter {
     /** Creates the message for an attempt. */
     @FunctionalInterface
     private interface RequestFactory {
-        ScanServer.Request create(long snapshot, ActorRef<Reply> replyTo);
+        ScanServer.Request create(long snapshot, ActorRef<CborMessage> replyTo);
     }
 
     private final NodeId self;
@@ -63,42 +63,29 @@ final class ScanRouter {
 
     /** See {@link PartitionAccess#scan}. */
     CompletionStage<ScanAnswer> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos) {
-        var run = new Run(
-                partition,
-                level,
-                deadlineNanos,
-                (snapshot, replyTo) -> new ScanServer.Scan(partition, level, query, snapshot, replyTo));
-        run.begin(query.snapshot(), query.relaxed());
-        return run.result.thenApply(
-                reply -> reply instanceof ScanServer.Rows rows ? rows.page() : new ScanAnswer.Refused(refusal(reply)));
+        RequestFactory requests =
+                (snapshot, replyTo) -> new ScanServer.Scan(partition, level, query, snapshot, replyTo);
+        return new Run(partition, level, deadlineNanos, requests)
+                .begin(query.snapshot(), query.relaxed())
+                .thenApply(ScanAnswer.class::cast);
     }
 
     /** See {@link PartitionAccess#count}. */
     CompletionStage<CountAnswer> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos) {
-        var run = new Run(
-                partition,
-                level,
-                deadlineNanos,
-                (snapshot, replyTo) -> new ScanServer.Count(partition, level, span, replyTo));
-        run.begin("", false);
-        return run.result.thenApply(reply -> reply instanceof ScanServer.Counted counted
-                ? counted.count()
-                : new CountAnswer.Refused(refusal(reply)));
+        RequestFactory requests = (snapshot, replyTo) -> new ScanServer.Count(partition, level, span, replyTo);
+        return new Run(partition, level, deadlineNanos, requests)
+                .begin("", false)
+                .thenApply(CountAnswer.class::cast);
     }
 
     /** See {@link PartitionAccess#changes}. */
     CompletionStage<ChangesAnswer> changes(
             PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
-        var run = new Run(
-                partition,
-                ReadLevel.STRONG,
-                deadlineNanos,
-                (number, replyTo) ->
-                        new ScanServer.ReadChanges(partition, ReadLevel.STRONG, afterIndex, maxBytes, number, replyTo));
-        run.begin(snapshot, false);
-        return run.result.thenApply(reply -> reply instanceof ScanServer.ChangedRows changed
-                ? changed.page().<ChangesAnswer>map(page -> page).orElse(ChangesAnswer.Forgotten.INSTANCE)
-                : new ChangesAnswer.Refused(refusal(reply)));
+        RequestFactory requests = (number, replyTo) ->
+                new ScanServer.ReadChanges(partition, ReadLevel.STRONG, afterIndex, maxBytes, number, replyTo);
+        return new Run(partition, ReadLevel.STRONG, deadlineNanos, requests)
+                .begin(snapshot, false)
+                .thenApply(ChangesAnswer.class::cast);
     }
 
     /** See {@link PartitionAccess#giveUp}. */
@@ -112,13 +99,9 @@ final class ScanRouter {
         });
     }
 
-    private static Refusal refusal(Reply reply) {
-        return ((ScanServer.Refused) reply).refusal();
-    }
-
     /** One page of a scan, or one count, in progress. */
     private final class Run {
-        final CompletableFuture<Reply> result = new CompletableFuture<>();
+        private final CompletableFuture<CborMessage> result = new CompletableFuture<>();
         private final PartitionId partition;
         private final long deadlineNanos;
         private final RequestFactory requests;
@@ -135,17 +118,14 @@ final class ScanRouter {
          * Continues with the snapshot that {@code text} names. Takes a new one if the text is empty, or if the snapshot is closed
          * and the scan is relaxed.
          */
-        void begin(String text, boolean relaxed) {
+        CompletionStage<CborMessage> begin(String text, boolean relaxed) {
             if (text.isEmpty()) {
                 takeSnapshot();
-                return;
+            } else {
+                Runnable gone = () -> gone(text, relaxed);
+                SnapshotId.parse(text).ifPresentOrElse(snapshot -> ask(snapshot.node(), snapshot.number(), gone), gone);
             }
-            var snapshot = SnapshotId.parse(text);
-            if (snapshot.isEmpty()) {
-                gone(text, relaxed);
-                return;
-            }
-            ask(snapshot.get().node(), snapshot.get().number(), () -> gone(text, relaxed));
+            return result;
         }
 
         private void gone(String snapshot, boolean relaxed) {
@@ -179,19 +159,19 @@ final class ScanRouter {
                         if (answer instanceof GetAnswer.Found found) {
                             ask(found.node(), 0, () -> findReplica(attempt + 1));
                         } else {
-                            result.complete(new ScanServer.Refused(((GetAnswer.Refused) answer).refusal()));
+                            result.complete((Refusal) answer);
                         }
                     });
         }
 
         private void refuse(Reason reason, String message) {
-            result.complete(new ScanServer.Refused(new Refusal(reason, message)));
+            result.complete(new Refusal(reason, message));
         }
 
         /** @param noSnapshot runs if the node is lost, or neither has the snapshot nor may take it */
         private void ask(NodeId target, long snapshot, Runnable noSnapshot) {
             long nanos = deadlineNanos - System.nanoTime();
-            Consumer<Reply> then = reply -> {
+            Consumer<CborMessage> then = reply -> {
                 if (!(reply instanceof ScanServer.NoSnapshot)) {
                     result.complete(reply);
                 } else if (deadlineNanos - System.nanoTime() <= 0) {
@@ -205,7 +185,7 @@ final class ScanRouter {
             } else if (target.equals(self)) {
                 local.answer(requests.create(snapshot, null), then);
             } else {
-                calls.<Reply>ask(
+                calls.<CborMessage>ask(
                                 target,
                                 ScanServer.NAME,
                                 Duration.ofNanos(nanos),

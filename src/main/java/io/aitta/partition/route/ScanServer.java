@@ -4,11 +4,7 @@ import io.aitta.config.CborMessage;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.KeySpan;
-import io.aitta.partition.PartitionAccess.ChangesAnswer;
-import io.aitta.partition.PartitionAccess.CountAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
-import io.aitta.partition.PartitionAccess.Refusal;
-import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import java.time.Duration;
 import java.util.Optional;
@@ -47,14 +43,14 @@ public final class ScanServer {
         }
     }
 
-    /** A question for one replica. */
+    /** A question for one replica. It gets {@link NoSnapshot}, or the answer that {@code PartitionAccess} gives its caller. */
     sealed interface Request extends Command, CborMessage {
         PartitionId partition();
 
         ReadLevel level();
 
         /** Null if this node itself asks. */
-        ActorRef<Reply> replyTo();
+        ActorRef<CborMessage> replyTo();
 
         /** The number of the snapshot to use; 0: take a new one, for which the replica must satisfy the level. */
         default long snapshot() {
@@ -62,15 +58,21 @@ public final class ScanServer {
         }
     }
 
-    record Scan(PartitionId partition, ReadLevel level, ScanQuery query, long snapshot, ActorRef<Reply> replyTo)
+    record Scan(PartitionId partition, ReadLevel level, ScanQuery query, long snapshot, ActorRef<CborMessage> replyTo)
             implements Request {}
 
     /** Asks for the changes up to a snapshot. */
     record ReadChanges(
-            PartitionId partition, ReadLevel level, long after, int maxBytes, long snapshot, ActorRef<Reply> replyTo)
+            PartitionId partition,
+            ReadLevel level,
+            long after,
+            int maxBytes,
+            long snapshot,
+            ActorRef<CborMessage> replyTo)
             implements Request {}
 
-    record Count(PartitionId partition, ReadLevel level, KeySpan span, ActorRef<Reply> replyTo) implements Request {}
+    record Count(PartitionId partition, ReadLevel level, KeySpan span, ActorRef<CborMessage> replyTo)
+            implements Request {}
 
     /** The snapshot is no longer needed. */
     record GiveUp(PartitionId partition, long snapshot) implements Command, CborMessage {}
@@ -79,20 +81,8 @@ public final class ScanServer {
         INSTANCE
     }
 
-    /** An answer to a {@link Request}. */
-    sealed interface Reply extends CborMessage {}
-
-    record Rows(ScanAnswer.Page page) implements Reply {}
-
-    /** @param page empty: some of the changes are no longer kept */
-    record ChangedRows(Optional<ChangesAnswer.Page> page) implements Reply {}
-
-    record Counted(CountAnswer.Counted count) implements Reply {}
-
     /** The snapshot is closed, or no replica here may take a new one at this level. */
-    record NoSnapshot() implements Reply {}
-
-    record Refused(Refusal refusal) implements Reply {}
+    record NoSnapshot() implements CborMessage {}
 
     private ScanServer() {}
 

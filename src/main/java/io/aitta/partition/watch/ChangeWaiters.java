@@ -1,15 +1,15 @@
 package io.aitta.partition.watch;
 
+import com.google.common.collect.LinkedHashMultimap;
+import com.google.common.collect.SetMultimap;
+import io.aitta.core.Sizes;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.store.ReplicaStore.Changed;
 import io.aitta.store.ReplicaStore.Changes;
 import java.util.ArrayDeque;
-import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -27,9 +27,8 @@ final class ChangeWaiters {
 
     static final long PROGRESS_BYTES = 4 << 20;
 
-    private final Map<KeySpan, Set<ChangeQuestion>> keys = new HashMap<>();
-    private final Map<KeySpan, Set<ChangeQuestion>> ranges = new HashMap<>();
-    private int size;
+    private final SetMultimap<KeySpan, ChangeQuestion> keys = LinkedHashMultimap.create();
+    private final SetMultimap<KeySpan, ChangeQuestion> ranges = LinkedHashMultimap.create();
 
     /** All changes after {@link #recentAfter} up to {@link #tail}. */
     private final ArrayDeque<Changed> recent = new ArrayDeque<>();
@@ -46,7 +45,7 @@ final class ChangeWaiters {
     }
 
     int size() {
-        return size;
+        return keys.size() + ranges.size();
     }
 
     /** Whether the changes in memory go back to this index. If not, the caller must read the store. */
@@ -78,22 +77,11 @@ final class ChangeWaiters {
             }
             question.after = tail;
         }
-        if (groups(question)
-                .computeIfAbsent(question.span, span -> new LinkedHashSet<>())
-                .add(question)) {
-            size++;
-        }
+        groups(question.span).put(question.span, question);
     }
 
     void remove(ChangeQuestion question) {
-        var groups = groups(question);
-        var group = groups.get(question.span);
-        if (group != null && group.remove(question)) {
-            size--;
-            if (group.isEmpty()) {
-                groups.remove(question.span);
-            }
-        }
+        groups(question.span).remove(question.span, question);
     }
 
     /** Removes and returns all waiting questions. */
@@ -101,7 +89,7 @@ final class ChangeWaiters {
         var all = all().toList();
         keys.clear();
         ranges.clear();
-        size = 0;
+
         return all;
     }
 
@@ -111,11 +99,11 @@ final class ChangeWaiters {
     }
 
     private Stream<ChangeQuestion> all() {
-        return Stream.concat(keys.values().stream(), ranges.values().stream()).flatMap(Set::stream);
+        return Stream.concat(keys.values().stream(), ranges.values().stream());
     }
 
-    private Map<KeySpan, Set<ChangeQuestion>> groups(ChangeQuestion question) {
-        return isKey(question.span) ? keys : ranges;
+    private SetMultimap<KeySpan, ChangeQuestion> groups(KeySpan span) {
+        return isKey(span) ? keys : ranges;
     }
 
     private static boolean isKey(KeySpan span) {
@@ -166,8 +154,8 @@ final class ChangeWaiters {
     }
 
     private void show(KeySpan span, Changes news) {
-        var group = keys.containsKey(span) ? keys.get(span) : ranges.get(span);
-        if (group == null) {
+        var group = groups(span).get(span);
+        if (group.isEmpty()) {
             return;
         }
         var inSpan = news.entries().stream()
@@ -201,14 +189,11 @@ final class ChangeWaiters {
     }
 
     private static Changes limited(List<Changed> entries, long lookedAtTo, int maxBytes) {
-        long bytes = 0;
-        for (int i = 0; i < entries.size(); i++) {
-            bytes += entries.get(i).changes().getSerializedSize();
-            if (bytes > maxBytes && i > 0) {
-                return new Changes(
-                        List.copyOf(entries.subList(0, i)), entries.get(i - 1).index());
-            }
-        }
-        return new Changes(entries, lookedAtTo);
+        int end = Sizes.fittingEnd(entries, 0, entry -> entry.changes().getSerializedSize(), maxBytes);
+        return end == entries.size()
+                ? new Changes(entries, lookedAtTo)
+                : new Changes(
+                        List.copyOf(entries.subList(0, end)),
+                        entries.get(end - 1).index());
     }
 }

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.config.LimitSettings;
+import io.aitta.core.NodeId;
 import io.aitta.gateway.Eventually;
 import io.aitta.gateway.OpenServer;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
+import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiSetRequest;
@@ -27,9 +29,9 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -198,12 +200,12 @@ class PipelineTest {
 
     @Test
     void a_client_that_does_not_read_its_answers_is_not_read_from() {
-        byte[] large = new byte[200 << 10];
-        open.partitions.onRead = (partition, keys) -> CompletableFuture.completedFuture(new ReadAnswer.Values(
-                keys.stream()
-                        .map(key -> Optional.of(new io.aitta.core.kv.Value(large, 1, 0)))
-                        .toList(),
-                0));
+        var large = GetOutcome.newBuilder();
+        large.getValueBuilder()
+                .setValue(ByteString.copyFrom(new byte[200 << 10]))
+                .setVersion(1);
+        open.partitions.onRead = (partition, keys) -> CompletableFuture.completedFuture(
+                new GetAnswer.Found(Collections.nCopies(keys.size(), large.build()), 0, new NodeId("n1")));
         var session = new Session(0);
         int calls = 300;
         for (int i = 1; i <= calls; i++) {

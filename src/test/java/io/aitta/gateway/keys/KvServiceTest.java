@@ -12,7 +12,6 @@ import io.aitta.gateway.FakePartitions;
 import io.aitta.gateway.FakeTopology;
 import io.aitta.gateway.OpenServer;
 import io.aitta.gateway.Refusals;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.Refusal;
@@ -188,8 +187,7 @@ class KvServiceTest {
     @EnumSource(Reason.class)
     void every_refusal_of_a_partition_keeps_its_name(Reason reason) {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(refusedWrite(reason));
-        open.partitions.onRead = (partition, keys) ->
-                CompletableFuture.completedFuture(new ReadAnswer.Refused(new Refusal(reason, "because")));
+        open.partitions.onRead = (partition, keys) -> CompletableFuture.completedFuture(new Refusal(reason, "because"));
         Code code =
                 switch (reason) {
                     case NO_QUORUM, NO_PRIMARY, DISK_STALLED, PARTITION_NOT_FOUND, TOO_STALE, STOPPING ->
@@ -271,6 +269,6 @@ class KvServiceTest {
     }
 
     private static WriteAnswer refusedWrite(Reason reason) {
-        return new WriteAnswer.Refused(new Refusal(reason, "because"));
+        return new Refusal(reason, "because");
     }
 }

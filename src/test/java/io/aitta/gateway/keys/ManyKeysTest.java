@@ -8,7 +8,6 @@ import io.aitta.core.hash.KeyHash;
 import io.aitta.gateway.Eventually;
 import io.aitta.gateway.FakePartitions;
 import io.aitta.gateway.OpenServer;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.Refusal;
@@ -67,9 +66,7 @@ class ManyKeysTest {
                 .getSet()
                 .getKey()
                 .toStringUtf8()) {
-            case "refused" ->
-                CompletableFuture.completedFuture(
-                        new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "one of three is up")));
+            case "refused" -> CompletableFuture.completedFuture(new Refusal(Reason.NO_QUORUM, "one of three is up"));
             case "unknown" -> CompletableFuture.completedFuture(new WriteAnswer.Unknown("timed out"));
             default -> null;
         };
@@ -88,7 +85,7 @@ class ManyKeysTest {
         kv.multiSet(multiSet(keys, "v"));
         open.partitions.onRead = (partition, wanted) -> partition.partition() != 3
                 ? null
-                : CompletableFuture.completedFuture(new ReadAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "none yet")));
+                : CompletableFuture.completedFuture(new Refusal(Reason.NO_PRIMARY, "none yet"));
         List<KeyRead> reads = kv.multiGet(multiGet(keys)).getReadsList();
         for (int i = 0; i < 50; i++) {
             boolean unreadable = KeyHash.partitionOf(keys.get(i).getBytes(), 16) == 3;
@@ -244,8 +241,7 @@ class ManyKeysTest {
         kv.multiSet(multiSet(List.of("there"), "v"));
         open.partitions.onWrite = (partition, operation) ->
                 operation.getDelete().getKey().toStringUtf8().equals("refused")
-                        ? CompletableFuture.completedFuture(
-                                new WriteAnswer.Refused(new Refusal(Reason.OVERLOADED, "full")))
+                        ? CompletableFuture.completedFuture(new Refusal(Reason.OVERLOADED, "full"))
                         : null;
         var deletes = kv.multiDelete(multiDelete("there", "refused", "missing")).getDeletesList();
         assertThat(deletes.get(0).getExisted()).isTrue();

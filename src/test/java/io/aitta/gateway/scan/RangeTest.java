@@ -36,8 +36,7 @@ class RangeTest {
                     .build()
                     .toByteArray(),
             11);
-    private static final WriteAnswer NO_QUORUM =
-            new WriteAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"));
+    private static final WriteAnswer NO_QUORUM = new Refusal(Reason.NO_QUORUM, "only a minority");
 
     private final OpenServer open = new OpenServer();
     private final KvGrpc.KvBlockingStub kv = KvGrpc.newBlockingStub(open.channel);
@@ -200,9 +199,8 @@ class RangeTest {
 
     @Test
     void a_count_needs_all_partitions() {
-        open.partitions.scans.onCount = partition -> partition.partition() == 3
-                ? new CountAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"))
-                : null;
+        open.partitions.scans.onCount =
+                partition -> partition.partition() == 3 ? new Refusal(Reason.NO_QUORUM, "only a minority") : null;
         refused(() -> kv.count(CountRequest.newBuilder().setTable("default").build()))
                 .with(Code.UNAVAILABLE, "NO_QUORUM");
     }

@@ -12,7 +12,6 @@ import io.aitta.gateway.OpenServer;
 import io.aitta.gateway.StreamReader;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.Refusal;
-import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ScanEntry;
@@ -197,9 +196,8 @@ class ScanTest {
     @Test
     void what_was_found_before_a_trouble_is_given_and_the_trouble_comes_with_the_next_page() {
         put("k", 64);
-        scans.onScan = ask -> ask.partition().partition() == 5
-                ? new ScanAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"))
-                : null;
+        scans.onScan =
+                ask -> ask.partition().partition() == 5 ? new Refusal(Reason.NO_QUORUM, "only a minority") : null;
         var page = kv.scanPage(whole().build());
         assertThat(page.getEntriesCount()).isPositive();
         refused(() -> kv.scanPage(whole().setCursor(page.getCursor()).build()))

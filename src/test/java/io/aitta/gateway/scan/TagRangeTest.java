@@ -153,7 +153,7 @@ class TagRangeTest {
     @Test
     void whatWasRefusedBeforeAnythingWasRemovedHasNotHappened() {
         set("{42}", "v");
-        partitions.scans.onScan = ask -> new ScanAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"));
+        partitions.scans.onScan = ask -> new Refusal(Reason.NO_QUORUM, "only a minority");
         assertThat(problem(tagged(KeyRange.newBuilder()), in(20)).reason()).isEqualTo("NO_QUORUM");
         assertThat(problem(tagged(KeyRange.newBuilder()), in(0)).reason()).isEqualTo("DEADLINE_EXCEEDED");
         partitions.scans.onScan = this::scanWhatIsStored;
@@ -403,7 +403,7 @@ class TagRangeTest {
     }
 
     private static CompletableFuture<WriteAnswer> refusing(Reason reason) {
-        return CompletableFuture.completedFuture(new WriteAnswer.Refused(new Refusal(reason, "not now")));
+        return CompletableFuture.completedFuture(new Refusal(reason, "not now"));
     }
 
     private static Call in(long seconds) {

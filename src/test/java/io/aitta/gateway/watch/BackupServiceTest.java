@@ -256,7 +256,7 @@ class BackupServiceTest {
                                 .build())
                         .next())
                 .with(Code.INVALID_ARGUMENT, "BAD_PARTITIONS");
-        scans.onScan = ask -> new ScanAnswer.Refused(new Refusal(Reason.NO_PRIMARY, "nobody"));
+        scans.onScan = ask -> new Refusal(Reason.NO_PRIMARY, "nobody");
         refused(() -> stub.readPartition(ReadPartitionRequest.newBuilder()
                                 .setTable("default")
                                 .build())
@@ -299,9 +299,8 @@ class BackupServiceTest {
                 assertThat(events(pieces)).hasSize(10);
                 assertThat(pieces.get(pieces.size() - 1).hasEnd()).isTrue();
             }
-            scans.onScan = ask -> ask.query().snapshot().isEmpty()
-                    ? null
-                    : new ScanAnswer.Refused(new Refusal(Reason.SCAN_EXPIRED, "too slow"));
+            scans.onScan =
+                    ask -> ask.query().snapshot().isEmpty() ? null : new Refusal(Reason.SCAN_EXPIRED, "too slow");
             try (var stream = client.readPartition("default", PARTITION, Optional.empty())) {
                 assertThatThrownBy(() -> {
                             while (stream.next(Duration.ofSeconds(10)).isPresent()) {

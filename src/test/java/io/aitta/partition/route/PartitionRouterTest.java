@@ -18,9 +18,10 @@ import io.aitta.partition.LocalReplica;
 import io.aitta.partition.LocalReplicas;
 import io.aitta.partition.PartitionAccess;
 import io.aitta.partition.PartitionAccess.Acknowledgement;
-import io.aitta.partition.PartitionAccess.ReadAnswer;
+import io.aitta.partition.PartitionAccess.GetAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.WriteAnswer;
 import io.aitta.partition.Replica;
 import io.aitta.partition.Statuses;
@@ -132,7 +133,8 @@ class PartitionRouterTest {
     void partOfACallMayBeRefused() {
         var write = written(Acknowledgement.QUORUM, LONG, key("a"), key("b"));
         write.replyTo()
-                .tell(new Replica.Refused(Reason.OVERLOADED, "full", List.of(new Replica.Range(write.group(), 1, 1))));
+                .tell(new Replica.Settled(
+                        new Refusal(Reason.OVERLOADED, "full"), List.of(new Replica.Range(write.group(), 1, 1))));
         write.replyTo().tell(new Replica.Written(1, List.of(new Replica.Outcomes(write.group(), 0, outcomes("A")))));
 
         var told = answers.await(2);
@@ -146,7 +148,9 @@ class PartitionRouterTest {
         var first = new Replica.Written(1, List.of(new Replica.Outcomes(write.group(), 0, outcomes("A"))));
         write.replyTo().tell(first);
         write.replyTo().tell(first);
-        write.replyTo().tell(new Replica.OutcomesUnknown("lost", List.of(new Replica.Range(write.group(), 0, 2))));
+        write.replyTo()
+                .tell(new Replica.Settled(
+                        new WriteAnswer.Unknown("lost"), List.of(new Replica.Range(write.group(), 0, 2))));
 
         var told = answers.await(2);
         assertThat(told.get(0)).isInstanceOf(WriteAnswer.Done.class);
@@ -179,9 +183,8 @@ class PartitionRouterTest {
     void aDeadlineThatHasPassedRefusesAllAtOnce() {
         placements.primary = Optional.of(N2);
         router.writeAll(PARTITION, List.of(key("a"), key("b")), Acknowledgement.QUORUM, System.nanoTime() - 1, answers);
-        assertThat(answers.await(2)).allSatisfy(answer -> assertThat(
-                        ((WriteAnswer.Refused) answer).refusal().reason())
-                .isEqualTo(Reason.DEADLINE_EXCEEDED));
+        assertThat(answers.await(2))
+                .allSatisfy(answer -> assertThat(((Refusal) answer).reason()).isEqualTo(Reason.DEADLINE_EXCEEDED));
         remote.get(N2).expectNoMessage();
     }
 
@@ -189,16 +192,18 @@ class PartitionRouterTest {
     void aPartitionThatIsNotThereRefusesAllAtOnce() {
         var gone = new PartitionId("gone", 1, 0);
         router.writeAll(gone, List.of(key("a")), Acknowledgement.QUORUM, deadline(LONG), answers);
-        assertThat(((WriteAnswer.Refused) answers.await(1).get(0)).refusal().reason())
-                .isEqualTo(Reason.PARTITION_NOT_FOUND);
+        assertThat(((Refusal) answers.await(1).get(0)).reason()).isEqualTo(Reason.PARTITION_NOT_FOUND);
     }
 
     @Test
     void aFastWriteIsToldItsPlaceAndNothingAfter() {
         var write = written(Acknowledgement.FAST, LONG, key("a"), key("b"));
         assertThat(write.fast()).isTrue();
-        write.replyTo().tell(new Replica.Ordered(5, List.of(new Replica.Range(write.group(), 0, 2))));
-        write.replyTo().tell(new Replica.OutcomesUnknown("lost", List.of(new Replica.Range(write.group(), 0, 2))));
+        write.replyTo()
+                .tell(new Replica.Settled(new WriteAnswer.Ordered(5), List.of(new Replica.Range(write.group(), 0, 2))));
+        write.replyTo()
+                .tell(new Replica.Settled(
+                        new WriteAnswer.Unknown("lost"), List.of(new Replica.Range(write.group(), 0, 2))));
 
         assertThat(answers.await(2)).containsOnly(new WriteAnswer.Ordered(5));
         answers.assertNothingToldTwice();
@@ -333,9 +338,10 @@ class PartitionRouterTest {
         var answer = read(new ReadLevel.Eventual(1_000));
         var read = front.expectMessageClass(Replica.Read.class);
         read.replyTo()
-                .tell(new Replica.Refused(
-                        Reason.NO_QUORUM, "a minority", List.of(new Replica.Range(read.correlation(), 0, 1))));
-        assertThat(((ReadAnswer.Refused) join(answer)).refusal())
+                .tell(new Replica.Settled(
+                        new Refusal(Reason.NO_QUORUM, "a minority"),
+                        List.of(new Replica.Range(read.correlation(), 0, 1))));
+        assertThat((Refusal) join(answer))
                 .satisfies(refusal -> assertThat(refusal.reason()).isEqualTo(Reason.TOO_STALE))
                 .satisfies(refusal -> assertThat(refusal.message()).contains("1000 ms", "a minority"));
     }
@@ -364,8 +370,8 @@ class PartitionRouterTest {
                 .tell(new Replica.ReadValues(
                         second.correlation(), 6, true, N2, List.of(GetOutcome.getDefaultInstance())));
         assertThat(values(answer).index()).isEqualTo(6);
-        assertThat(values(answer).values()).hasSize(2);
-        assertThat(values(answer).values().get(1)).isEmpty();
+        assertThat(values(answer).outcomes()).hasSize(2);
+        assertThat(values(answer).value(1)).isEmpty();
     }
 
     @Test
@@ -416,7 +422,7 @@ class PartitionRouterTest {
         var local = FakeReplicas.add(
                 replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), store);
         FakeReplicas.publish(local, Statuses.primary(N1, 9));
-        var refusal = ((ReadAnswer.Refused) join(read(ReadLevel.STRONG))).refusal();
+        var refusal = (Refusal) join(read(ReadLevel.STRONG));
         assertThat(refusal.reason()).isEqualTo(Reason.NO_PRIMARY);
         assertThat(refusal.message()).contains("could not be read", "a block is damaged");
     }
@@ -431,7 +437,7 @@ class PartitionRouterTest {
         return write;
     }
 
-    private CompletionStage<ReadAnswer> read(ReadLevel level) {
+    private CompletionStage<GetAnswer> read(ReadLevel level) {
         return router.read(PARTITION, List.of(key("k")), level, deadline(LONG));
     }
 
@@ -439,11 +445,11 @@ class PartitionRouterTest {
         return new Replica.ReadValues(read.correlation(), index, strong, N2, List.of(FakeStore.got("v", 1)));
     }
 
-    private static ReadAnswer.Values values(CompletionStage<ReadAnswer> answer) {
-        return (ReadAnswer.Values) join(answer);
+    private static GetAnswer.Found values(CompletionStage<GetAnswer> answer) {
+        return (GetAnswer.Found) join(answer);
     }
 
-    private static ReadAnswer join(CompletionStage<ReadAnswer> answer) {
+    private static GetAnswer join(CompletionStage<GetAnswer> answer) {
         return answer.toCompletableFuture()
                 .orTimeout(LONG.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
@@ -492,6 +498,6 @@ class PartitionRouterTest {
     }
 
     private static WriteAnswer refused(Reason reason, String message) {
-        return new WriteAnswer.Refused(new PartitionAccess.Refusal(reason, message));
+        return new PartitionAccess.Refusal(reason, message);
     }
 }

@@ -18,6 +18,7 @@ import io.aitta.partition.NodeWatch;
 import io.aitta.partition.PartitionAccess.CountAnswer;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.partition.PartitionAccess.ScanAnswer;
 import io.aitta.partition.PartitionAccess.ScanQuery;
 import io.aitta.partition.Replica;
@@ -142,8 +143,8 @@ class ScanBetweenNodesTest {
         set("b", "1");
         var first = page(query(null, 1, ""));
         router.giveUp(PARTITION, first.snapshot());
-        var refused = (ScanAnswer.Refused) scan(query(first.rows().next(), 1, first.snapshot()));
-        assertThat(refused.refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
+        var refused = (Refusal) scan(query(first.rows().next(), 1, first.snapshot()));
+        assertThat(refused.reason()).isEqualTo(Reason.SCAN_EXPIRED);
     }
 
     @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
+import io.aitta.config.CborMessage;
 import io.aitta.core.Sizes;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Value;
@@ -20,7 +21,6 @@ import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.store.ReplicaStore;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.AfterAll;
@@ -43,7 +43,7 @@ class ScanMessagesTest {
 
     @Test
     void whatNodesSayAboutScansSurvivesTheWay() {
-        var asker = KIT.<ScanServer.Reply>createTestProbe().getRef();
+        var asker = KIT.<CborMessage>createTestProbe().getRef();
         var span = new KeySpan(utf8("a"), ByteString.EMPTY);
         for (var level : List.of(ReadLevel.STRONG, new ReadLevel.Session(4), new ReadLevel.Eventual(5))) {
             var query = new ScanQuery(span, null, utf8("b"), 7, 8, true, "n1/9", true, true);
@@ -55,12 +55,11 @@ class ScanMessagesTest {
         var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));
         var entry = new ReplicaStore.Changed(
                 4, StoredChanges.newBuilder().addChanges(change).build());
-        survives(new ScanServer.ChangedRows(
-                Optional.of(new ChangesAnswer.Page(new ReplicaStore.Changes(List.of(entry), 5), "n1/3", 6, 7, 8))));
-        survives(new ScanServer.ChangedRows(Optional.empty()));
-        survives(new ScanServer.Counted(new CountAnswer.Counted(new ReplicaStore.Estimate(1, 2, true), 3)));
+        survives(new ChangesAnswer.Page(new ReplicaStore.Changes(List.of(entry), 5), "n1/3", 6, 7, 8));
+        survives(new ChangesAnswer.Forgotten());
+        survives(new CountAnswer.Counted(new ReplicaStore.Estimate(1, 2, true), 3));
         survives(new ScanServer.NoSnapshot());
-        survives(new ScanServer.Refused(new Refusal(Reason.OVERLOADED, "sentence")));
+        survives(new Refusal(Reason.OVERLOADED, "sentence"));
     }
 
     private static void survives(Object message) {
@@ -79,18 +78,15 @@ class ScanMessagesTest {
                     new Value(value, Long.MAX_VALUE - i, Long.MAX_VALUE - 2L * i, Long.MAX_VALUE - 3L * i)));
         }
         var next = ByteString.copyFrom(new byte[32 << 10]);
-        var page = new ScanServer.Rows(new ScanAnswer.Page(
+        var page = new ScanAnswer.Page(
                 new ReplicaStore.Page(rows, next),
                 "n".repeat(40) + "/" + Long.MAX_VALUE,
                 Long.MAX_VALUE,
                 Long.MAX_VALUE,
-                Long.MAX_VALUE));
+                Long.MAX_VALUE);
         var bytes = SerializationExtension.get(KIT.system()).serialize(page).get();
         assertThat(bytes.length).isLessThan(Sizes.FRAME - (64 << 10));
-        var back = KIT.serializationTestKit()
-                .verifySerialization(page, false)
-                .page()
-                .rows();
+        var back = KIT.serializationTestKit().verifySerialization(page, false).rows();
         assertThat(back.next()).isEqualTo(next);
         assertThat(back.rows()).hasSameSizeAs(rows);
         for (int i = 0; i < rows.size(); i++) {

@@ -5,6 +5,7 @@ import static io.aitta.partition.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.config.CborMessage;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
@@ -152,12 +153,12 @@ class ScanRouterTest {
         router.giveUp(PARTITION, first.snapshot());
         set("c", "2");
         var refused = scan(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), false), ReadLevel.STRONG);
-        assertThat(((ScanAnswer.Refused) refused).refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
+        assertThat(((Refusal) refused).reason()).isEqualTo(Reason.SCAN_EXPIRED);
         assertThat(keys(page(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), true))))
                 .containsExactly("b", "c");
         for (var snapshot : List.of("n9/7", "nonsense", "/", "n1/x", "n1/-1")) {
             var gone = scan(query(KeySpan.ALL, null, 10, snapshot, false), ReadLevel.STRONG);
-            assertThat(((ScanAnswer.Refused) gone).refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
+            assertThat(((Refusal) gone).reason()).isEqualTo(Reason.SCAN_EXPIRED);
         }
     }
 
@@ -169,7 +170,7 @@ class ScanRouterTest {
         page(query(KeySpan.ALL, null, 1, "", false));
         page(query(KeySpan.ALL, null, 1, "", false));
         assertThat(scan(query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false), ReadLevel.STRONG))
-                .isInstanceOf(ScanAnswer.Refused.class);
+                .isInstanceOf(Refusal.class);
     }
 
     @Test
@@ -179,7 +180,7 @@ class ScanRouterTest {
         var first = page(query(KeySpan.ALL, null, 1, "", false));
         FakeReplicas.remove(replicas, replica);
         var gone = scan(query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false), ReadLevel.STRONG);
-        assertThat(((ScanAnswer.Refused) gone).refusal().reason()).isEqualTo(Reason.SCAN_EXPIRED);
+        assertThat(((Refusal) gone).reason()).isEqualTo(Reason.SCAN_EXPIRED);
     }
 
     @Test
@@ -187,7 +188,7 @@ class ScanRouterTest {
         var openScans = new OpenScans(1, Duration.ofSeconds(30), System::nanoTime);
         var snapshot = ((OpenScans.Taken.Yours) openScans.open(PARTITION)).snapshot();
         openScans.giveBack(snapshot);
-        var asker = KIT.<ScanServer.Reply>createTestProbe();
+        var asker = KIT.<CborMessage>createTestProbe();
         var ask = new ScanServer.Scan(
                 PARTITION, ReadLevel.STRONG, query(KeySpan.ALL, null, 1, "", false), snapshot.number(), asker.getRef());
         new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).answer(ask, asker.getRef()::tell);
@@ -201,10 +202,10 @@ class ScanRouterTest {
         var all = query(KeySpan.ALL, null, 10, "", false);
         assertThat(scan(all, ReadLevel.EVENTUAL)).isInstanceOf(ScanAnswer.Page.class);
         assertThat(scan(all, new ReadLevel.Session(1))).isInstanceOf(ScanAnswer.Page.class);
-        assertThat(scan(all, new ReadLevel.Session(2))).isInstanceOf(ScanAnswer.Refused.class);
-        assertThat(scan(all, ReadLevel.STRONG)).isInstanceOf(ScanAnswer.Refused.class);
+        assertThat(scan(all, new ReadLevel.Session(2))).isInstanceOf(Refusal.class);
+        assertThat(scan(all, ReadLevel.STRONG)).isInstanceOf(Refusal.class);
         assertThat(count(ReadLevel.EVENTUAL)).isInstanceOf(CountAnswer.Counted.class);
-        assertThat(count(ReadLevel.STRONG)).isInstanceOf(CountAnswer.Refused.class);
+        assertThat(count(ReadLevel.STRONG)).isInstanceOf(Refusal.class);
     }
 
     @Test
@@ -217,9 +218,9 @@ class ScanRouterTest {
 
     @Test
     void aScanIsRefusedAsItsReadIs() {
-        reads.answer = new GetAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority"));
+        reads.answer = new Refusal(Reason.NO_QUORUM, "only a minority");
         assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
-                .isEqualTo(new ScanAnswer.Refused(new Refusal(Reason.NO_QUORUM, "only a minority")));
+                .isEqualTo(new Refusal(Reason.NO_QUORUM, "only a minority"));
     }
 
     @Test

@@ -199,7 +199,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     }
 
     /** Runs {@code then} when all answers have arrived, or shortly before the caller's time limit. */
-    private static <T> void whenAnswered(List<CompletableFuture<T>> answers, long limitMillis, Runnable then) {
+    static <T> void whenAnswered(List<CompletableFuture<T>> answers, long limitMillis, Runnable then) {
         long wait = limitMillis - Math.min(100, limitMillis / 4);
         CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
                 .completeOnTimeout(null, wait, TimeUnit.MILLISECONDS)

@@ -15,13 +15,12 @@ import io.aitta.store.ReplicaStore;
 import io.aitta.store.StoreException;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -46,21 +45,19 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     static final int MAX_UNDER_WAY = 64;
 
     private static final int MAX_KEPT = 1_024;
-    private static final int MAX_ASKING = 16;
+
     private static final int BYTES_AT_ONCE = 1 << 20;
     private static final Duration MARKER_LIMIT = Duration.ofSeconds(60);
     private static final Duration KEPT = Duration.ofMinutes(5);
     private static final Duration TIDY = Duration.ofSeconds(5);
 
-    sealed interface Command permits GetDigest, Taken, NotTaken, NoLonger, Own {}
+    sealed interface Command permits GetDigest, Taken, NotTaken, Own {}
 
     private record Key(PartitionId partition, String comparison) {}
 
     private record Taken(Key key, ReplicaStore.View snapshot) implements Command {}
 
     private record NotTaken(Key key, String why) implements Command {}
-
-    private record NoLonger(Key key, ActorRef<Digest> asking) implements Command {}
 
     private enum Own implements Command {
         READ_ON,
@@ -71,20 +68,20 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         final Key key;
         final long begunNanos = System.nanoTime();
         final ContentDigest digest = new ContentDigest();
-        final List<ActorRef<Digest>> asking = new ArrayList<>();
+        final CompletableFuture<Void> ended = new CompletableFuture<>();
         long askedNanos = begunNanos;
         Runnable stopWaiting = () -> {};
         /** The snapshot to read; null before the marker was applied, and after reading. */
         ReplicaStore.View snapshot;
 
-        Digest now = new Digest(State.WAITING, 0, 0, null, "");
+        volatile Digest now = new Digest(State.WAITING, 0, 0, null, "");
 
         Run(Key key) {
             this.key = key;
         }
 
         boolean isOver() {
-            return now.state() == State.DONE || now.state() == State.FAILED;
+            return ended.isDone();
         }
     }
 
@@ -116,7 +113,6 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
                 .onMessage(GetDigest.class, this::onAsk)
                 .onMessage(Taken.class, this::onTaken)
                 .onMessage(NotTaken.class, this::onNotTaken)
-                .onMessage(NoLonger.class, this::onNoLonger)
                 .onMessageEquals(Own.READ_ON, this::onReadOn)
                 .onMessageEquals(Own.TIDY, this::onTidy)
                 .onSignal(PostStop.class, stop -> onPostStop())
@@ -132,17 +128,10 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
             ask.replyTo().tell(Digest.failed("it was not told to take part in this comparison"));
         } else if (run == null) {
             ask.replyTo().tell(begin(key));
-        } else if (ask.begin() || run.isOver() || run.asking.size() >= MAX_ASKING) {
-            run.askedNanos = System.nanoTime();
-            ask.replyTo().tell(run.now);
         } else {
             run.askedNanos = System.nanoTime();
-            run.asking.add(ask.replyTo());
-            long margin = Math.min(100, ask.limitMillis() / 4);
-            timers.startSingleTimer(
-                    ask.replyTo(),
-                    new NoLonger(key, ask.replyTo()),
-                    Duration.ofMillis(Math.max(1, ask.limitMillis() - margin)));
+            NodeAgent.whenAnswered(ask.begin() ? List.of() : List.of(run.ended), ask.limitMillis(), () -> ask.replyTo()
+                    .tell(run.now));
         }
         return this;
     }
@@ -186,14 +175,6 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
         } catch (StoreException failure) {
             return new NotTaken(key, failure.getMessage());
         }
-    }
-
-    private Behavior<Command> onNoLonger(NoLonger noLonger) {
-        var run = runs.get(noLonger.key());
-        if (run != null && run.asking.remove(noLonger.asking())) {
-            noLonger.asking().tell(run.now);
-        }
-        return this;
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------
@@ -264,11 +245,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
             run.snapshot.close();
             run.snapshot = null;
         }
-        run.asking.forEach(asking -> {
-            timers.cancel(asking);
-            asking.tell(digest);
-        });
-        run.asking.clear();
+        run.ended.complete(null);
     }
 
     // ---- cleanup ------------------------------------------------------------------------------------------------

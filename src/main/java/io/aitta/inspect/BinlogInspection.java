@@ -10,10 +10,10 @@ import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Term;
 import io.aitta.journal.BinlogCodec;
 import io.aitta.journal.BinlogState;
+import io.aitta.journal.EventRow;
 import io.aitta.journal.JournalException;
 import io.aitta.journal.JournalFormatException;
 import io.aitta.journal.OfflineBinlog;
-import io.aitta.journal.OfflineBinlog.Row;
 import io.aitta.proto.record.v1.Batch;
 import io.aitta.proto.record.v1.ReplicaMark;
 import java.util.ArrayList;
@@ -27,12 +27,15 @@ import java.util.function.BiConsumer;
  * lag behind, are only decoded.
  */
 final class BinlogInspection {
+    /** The number of Pekko's serializer for byte arrays, which writes all rows. */
+    private static final int BYTE_ARRAYS = 4;
+
     private static final int MAX_PROBLEMS = 100;
 
     private final OfflineBinlog binlog;
     private final OfflineBinlog.Replica replica;
     private final String partition;
-    private final BiConsumer<Row, BinlogEvent> observer;
+    private final BiConsumer<EventRow, BinlogEvent> observer;
     private final List<Problem> problems = new ArrayList<>();
 
     private BinlogState state = new BinlogState();
@@ -45,7 +48,7 @@ final class BinlogInspection {
     private long lastRow;
 
     private BinlogInspection(
-            OfflineBinlog binlog, OfflineBinlog.Replica replica, BiConsumer<Row, BinlogEvent> observer) {
+            OfflineBinlog binlog, OfflineBinlog.Replica replica, BiConsumer<EventRow, BinlogEvent> observer) {
         this.binlog = binlog;
         this.replica = replica;
         this.partition = partition(replica);
@@ -77,7 +80,7 @@ final class BinlogInspection {
             OfflineBinlog binlog,
             OfflineBinlog.Replica replica,
             Optional<ReplicaMark> mark,
-            BiConsumer<Row, BinlogEvent> observer) {
+            BiConsumer<EventRow, BinlogEvent> observer) {
         return new BinlogInspection(binlog, replica, observer).run(mark);
     }
 
@@ -138,45 +141,44 @@ final class BinlogInspection {
         return row;
     }
 
-    private static byte[] payload(Row row) {
-        if (row.payload() == null) {
+    private static byte[] payload(EventRow row) {
+        if (row.serializerId() != BYTE_ARRAYS) {
             throw new JournalFormatException(
-                    "it was written by serializer " + row.serializer() + ", which Aitta does not use");
+                    "it was written by serializer " + row.serializerId() + ", which Aitta does not use");
         }
         return row.payload();
     }
 
     private void readRows(long checkpointRow) {
         long next = 0;
-        List<Row> some = binlog.rows(replica, next);
+        List<EventRow> some = binlog.rows(replica, next);
         while (!some.isEmpty()) {
-            for (Row row : some) {
+            for (EventRow row : some) {
                 count(row, checkpointRow);
                 read(row, checkpointRow);
                 next = row.sequenceNumber() + 1;
             }
             some = binlog.rows(replica, next);
         }
-        long needed = Math.max(checkpointRow, replica.deletedTo());
-        if (lastRow < needed) {
-            problem(lastRow, "the last row is " + lastRow + ", but there was a row " + needed);
+        if (lastRow < checkpointRow) {
+            problem(lastRow, "the last row is " + lastRow + ", but there was a row " + checkpointRow);
         }
     }
 
-    private void count(Row row, long checkpointRow) {
+    private void count(EventRow row, long checkpointRow) {
         long number = row.sequenceNumber();
-        long expected = 1 + (rows == 0 ? Math.max(checkpointRow, replica.deletedTo()) : lastRow);
+        long expected = 1 + (rows == 0 ? checkpointRow : lastRow);
         if (number > expected) {
             isFollowed &= number <= checkpointRow;
             problem(number, "rows " + expected + " to " + (number - 1) + " before it are missing");
         }
         firstRow = rows == 0 ? number : firstRow;
         rows++;
-        bytes += row.payload() == null ? 0 : row.payload().length;
+        bytes += row.payload().length;
         lastRow = number;
     }
 
-    private void read(Row row, long checkpointRow) {
+    private void read(EventRow row, long checkpointRow) {
         boolean isNew = row.sequenceNumber() > checkpointRow;
         try {
             var event = BinlogCodec.decodeEvent(payload(row));

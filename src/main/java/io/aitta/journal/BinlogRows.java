@@ -33,11 +33,6 @@ interface BinlogRows extends AutoCloseable {
     /** The sequence number of the newest event that is there; 0 if none is. */
     long newest(int replica) throws SQLException;
 
-    /** Events up to this sequence number were deleted, and their numbers must not be given again; 0 if none were. */
-    long deletedTo(int replica) throws SQLException;
-
-    void markDeleted(int replica, long toSequence) throws SQLException;
-
     /**
      * Removes the oldest events up to a sequence number: as many as the database removes in one step without holding up
      * writers.
@@ -53,11 +48,6 @@ interface BinlogRows extends AutoCloseable {
     Optional<EventRow> checkpoint(int replica, long maxSequence, long maxMillis) throws SQLException;
 
     void removeCheckpoints(int replica, long fromSequence, long toSequence, long maxMillis) throws SQLException;
-
-    /** The highest sequence number ever given, deleted events included; 0 if there was none. */
-    default long highest(int replica) throws SQLException {
-        return Math.max(newest(replica), deletedTo(replica));
-    }
 
     @Override
     void close() throws SQLException;

@@ -67,11 +67,11 @@ public final class BinlogState {
      *
      * @return consecutive entries from {@code from} to {@code to} at most; empty if {@code from} is not among them
      */
-    public List<Entry> entriesOf(List<Binlogs.Row> rows, LogIndex from, LogIndex to) {
+    public List<Entry> entriesOf(List<EventRow> rows, LogIndex from, LogIndex to) {
         var log = durable.log();
         var found = new ArrayList<Entry>();
         for (var row : rows) {
-            if (BinlogCodec.decodeEvent(row.event()) instanceof BinlogEvent.Appended appended) {
+            if (BinlogCodec.decodeEvent(row.payload()) instanceof BinlogEvent.Appended appended) {
                 for (var entry : appended.entries()) {
                     boolean inLog = log.covers(entry.index())
                             && log.termAt(entry.index()).equals(entry.term());

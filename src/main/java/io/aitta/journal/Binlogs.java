@@ -1,6 +1,5 @@
 package io.aitta.journal;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,9 +23,6 @@ public class Binlogs {
         this.journal = journal;
     }
 
-    /** One event, as bytes. */
-    public record Row(long sequenceNumber, byte[] event) {}
-
     // ---- reading ------------------------------------------------------------------------------------------------
 
     /**
@@ -35,14 +31,10 @@ public class Binlogs {
      *
      * @return fails with {@link JournalException} if the database cannot be read, or too many reads wait
      */
-    public CompletionStage<List<Row>> read(String persistenceId, long fromSequence, long toSequence, long maxBytes) {
-        return journal.read(persistenceId, List.of(), (rows, replica) -> {
-            var found = new ArrayList<Row>();
-            for (EventRow row : rows.events(replica, fromSequence, toSequence, maxBytes)) {
-                found.add(new Row(row.sequenceNumber(), row.payload()));
-            }
-            return found;
-        });
+    public CompletionStage<List<EventRow>> read(
+            String persistenceId, long fromSequence, long toSequence, long maxBytes) {
+        return journal.read(
+                persistenceId, List.of(), (rows, replica) -> rows.events(replica, fromSequence, toSequence, maxBytes));
     }
 
     /** The size of the whole journal in bytes. In a database that nodes share, it is the size of all their journals. */
@@ -62,7 +54,8 @@ public class Binlogs {
     // ---- removing -----------------------------------------------------------------------------------------------
 
     /**
-     * Removes the rows up to a sequence number, included, but never the newest row, and all snapshots but the newest.
+     * Removes the rows up to a sequence number, included, and all snapshots but the newest. The newest row always stays, so that
+     * its sequence number is not given again.
      *
      * @return how many rows were removed
      */
@@ -72,17 +65,7 @@ public class Binlogs {
                     if (newest.isPresent()) {
                         rows.removeCheckpoints(replica, 0, newest.get().sequenceNumber() - 1, Long.MAX_VALUE);
                     }
-                    return Math.min(toSequence, rows.highest(replica) - 1);
-                })
-                .thenCompose(to -> removePieces(persistenceId, to, 0));
-    }
-
-    /** Removes the rows up to a sequence number, included, and remembers the highest number. Implements the plugin's delete. */
-    CompletionStage<Long> delete(String persistenceId, long toSequence) {
-        return submit(persistenceId, (rows, replica) -> {
-                    long to = Math.min(toSequence, rows.highest(replica));
-                    rows.markDeleted(replica, to);
-                    return to;
+                    return Math.min(toSequence, rows.newest(replica) - 1);
                 })
                 .thenCompose(to -> removePieces(persistenceId, to, 0));
     }

@@ -8,7 +8,7 @@ import io.aitta.core.Sizes;
  * @param serializerManifest never null
  * @param payload at most {@link #MAX_PAYLOAD} bytes
  */
-record EventRow(
+public record EventRow(
         long sequenceNumber,
         String writer,
         long writtenAtMillis,
@@ -20,7 +20,7 @@ record EventRow(
     static final int MAX_PAYLOAD = Sizes.BINLOG_ROW;
 
     /** @throws JournalException if the payload is too large */
-    EventRow {
+    public EventRow {
         if (payload.length > MAX_PAYLOAD) {
             throw new JournalException("row " + sequenceNumber + " is of " + payload.length
                     + " bytes; a journal row holds at most " + MAX_PAYLOAD);

@@ -1,5 +1,6 @@
 package io.aitta.journal;
 
+import com.google.common.base.Throwables;
 import io.aitta.config.DataDirectory;
 import io.aitta.config.DurableFile;
 import io.aitta.config.FileLocks;
@@ -56,10 +57,10 @@ final class H2Database extends SqlDatabase {
     }
 
     @Override
-    synchronized Connection connectWriter() throws SQLException {
+    public synchronized BinlogRows openForWriting() throws SQLException {
         lockDirectory();
         openings++;
-        Connection connection = null;
+
         try {
             FilePath file = filePath(NAME);
             if (!file.exists()) {
@@ -68,14 +69,14 @@ final class H2Database extends SqlDatabase {
                 // H2 would treat it as a new file.
                 throw damaged("it is only " + file.size() + " bytes long", null);
             }
-            connection = connect(NAME);
-            database = databaseOf(connection);
-            prepare(connection, "h2.sql");
-            force(connection);
-            return connection;
+            writer = connect(NAME);
+            database = databaseOf(writer);
+            prepare(writer, "h2.sql");
+            force();
+            return new SqlRows(writer);
         } catch (SQLException | RuntimeException e) {
-            if (connection != null) {
-                abandon(connection);
+            if (writer != null) {
+                abandon();
             }
             unlockDirectory();
             if (e instanceof SQLException failure) {
@@ -175,21 +176,18 @@ final class H2Database extends SqlDatabase {
     }
 
     @Override
-    synchronized Connection connectReader() throws SQLException {
+    public synchronized BinlogRows openForReading() throws SQLException {
         if (database == null) {
             throw new SQLException("the journal in " + settings.directory() + " is not open");
         }
         Connection connection = connect(NAME);
         connection.setAutoCommit(true);
-        return connection;
+        return new SqlRows(connection);
     }
 
     @Override
     public void force() throws SQLException {
-        force(writer());
-    }
 
-    private static void force(Connection writer) throws SQLException {
         try (Statement statement = writer.createStatement()) {
             statement.execute("CHECKPOINT SYNC");
         }
@@ -197,7 +195,7 @@ final class H2Database extends SqlDatabase {
 
     @Override
     public boolean tidy() throws SQLException {
-        MVStore store = storeOf(writer());
+        MVStore store = storeOf(writer);
         FileStore<?> file = store.getFileStore();
         if (file.size() <= settings.compactAboveBytes()) {
             return false;
@@ -215,24 +213,26 @@ final class H2Database extends SqlDatabase {
     }
 
     @Override
-    synchronized void abandon(Connection failed) {
-        Database broken = database;
-        database = null;
+    public synchronized void abandon() {
         try {
-            (broken == null ? databaseOf(failed) : broken).shutdownImmediately();
+            (database == null ? databaseOf(writer) : database).shutdownImmediately();
         } catch (SQLException | RuntimeException e) {
             LOG.warn("closing the failed journal in {} failed too", settings.directory(), e);
+        } finally {
+            database = null;
+            writer = null;
         }
     }
 
     @Override
-    synchronized void close(Connection open) throws SQLException {
+    public synchronized void close() throws SQLException {
         database = null;
         try {
-            if (open != null) {
-                shutDown(open);
+            if (writer != null) {
+                shutDown(writer);
             }
         } finally {
+            writer = null;
             unlockDirectory();
         }
     }
@@ -257,7 +257,8 @@ final class H2Database extends SqlDatabase {
                 return damaged(cause.getMessage(), e);
             }
         }
-        if (JournalException.root(e) instanceof IOException && !(JournalException.root(e) instanceof EOFException)) {
+        if (Throwables.getRootCause(e) instanceof IOException
+                && !(Throwables.getRootCause(e) instanceof EOFException)) {
             // This is the operating system's error, for example that the disk is full. H2 would report it as damage.
             return cannotBeOpened(e);
         }
@@ -273,7 +274,7 @@ final class H2Database extends SqlDatabase {
     private JournalException cannotBeOpened(SQLException e) {
         return new JournalException(
                 "the journal file " + filePath(NAME) + " cannot be opened: "
-                        + JournalException.root(e).getMessage(),
+                        + Throwables.getRootCause(e).getMessage(),
                 e);
     }
 

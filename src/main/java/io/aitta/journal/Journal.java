@@ -80,11 +80,6 @@ public final class Journal implements AutoCloseable {
      *
      * @throws JournalException if it is damaged, in use, of another version, not reachable or not writable
      */
-    public static Journal open(Config config) {
-        return open(config, JournalMetrics.none());
-    }
-
-    /** Opens the journal and counts its work in metrics. */
     public static Journal open(Config config, JournalMetrics metrics) {
         JournalSettings settings = JournalSettings.from(config);
         try {

@@ -20,6 +20,7 @@ import scala.Tuple2;
 import scala.collection.immutable.Seq;
 import scala.concurrent.ExecutionContext;
 import scala.concurrent.Future;
+import scala.concurrent.Future$;
 import scala.concurrent.duration.FiniteDuration;
 import scala.jdk.javaapi.CollectionConverters;
 import scala.runtime.BoxedUnit;
@@ -75,14 +76,16 @@ public final class JournalEventDao implements JournalDao {
                 event.sequenceNr(), event.writerUuid(), event.timestamp(), event.manifest(), event.payload());
     }
 
+    /** Always fails. Pekko's deletion would need a mark for each binlog, and replicas use {@link Binlogs#purge} instead. */
     @Override
     public Future<BoxedUnit> delete(String persistenceId, long toSequenceNr) {
-        return Futures.toScala(journal.binlogs().delete(persistenceId, toSequenceNr), done -> BoxedUnit.UNIT);
+        return Future$.MODULE$.failed(new JournalException(
+                "the events of " + persistenceId + " cannot be deleted through Pekko; use Binlogs.purge"));
     }
 
     @Override
     public Future<Object> highestSequenceNr(String persistenceId, long fromSequenceNr) {
-        return Futures.toScala(journal.read(persistenceId, 0L, BinlogRows::highest), highest -> highest);
+        return Futures.toScala(journal.read(persistenceId, 0L, BinlogRows::newest), newest -> newest);
     }
 
     @Override

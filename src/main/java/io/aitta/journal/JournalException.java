@@ -14,9 +14,4 @@ public final class JournalException extends RuntimeException {
     public JournalException(String message) {
         super(message);
     }
-
-    /** The innermost cause, which is the disk's own error. H2 wraps it in errors of its own. */
-    static Throwable root(Throwable failure) {
-        return failure.getCause() == null ? failure : root(failure.getCause());
-    }
 }

@@ -1,5 +1,6 @@
 package io.aitta.journal;
 
+import com.google.common.base.Throwables;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.round.Round;
 import java.sql.SQLException;
@@ -10,7 +11,6 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,19 +38,18 @@ final class JournalWriter implements AutoCloseable {
     private final ReplicaNumbers numbers;
     private final JournalMetrics metrics;
     private final Queue<Task<?>> queue = new ConcurrentLinkedQueue<>();
-    private final AtomicLong queuedBytes = new AtomicLong();
+
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
     private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
     /** The time when the work in progress began; null if the writer is idle. */
     private volatile Long busySinceNanos;
     /** The reason why the journal is closed; null while it is open. */
-    private volatile String closedBecause;
+    private volatile Exception whyClosed;
 
     /** Null while the database is not open. This field and the following ones are used only by the writer thread. */
     private BinlogRows rows;
 
-    private Exception whyClosed;
     private long reopenAt;
     private long tidyAt = System.nanoTime();
     private boolean untidy;
@@ -115,7 +114,6 @@ final class JournalWriter implements AutoCloseable {
         if (closing) {
             task.future.completeExceptionally(new JournalException("the journal is closed"));
         } else {
-            queuedBytes.addAndGet(task.bytes);
             queue.add(task);
             Round.atEnd(wake);
         }
@@ -123,7 +121,7 @@ final class JournalWriter implements AutoCloseable {
     }
 
     long queuedBytes() {
-        return queuedBytes.get();
+        return queue.stream().mapToLong(task -> task.bytes).sum();
     }
 
     int queueDepth() {
@@ -138,7 +136,7 @@ final class JournalWriter implements AutoCloseable {
 
     /** The reason of the last failure; empty while the journal is open. */
     Optional<String> whyClosed() {
-        return Optional.ofNullable(closedBecause);
+        return Optional.ofNullable(whyClosed).map(JournalWriter::rootOf);
     }
 
     private void run() {
@@ -184,7 +182,6 @@ final class JournalWriter implements AutoCloseable {
     private void gather(Task<?> first, List<Task<?>> group) {
         long bytes = 0;
         for (Task<?> task = first; task != null; task = queue.poll()) {
-            queuedBytes.addAndGet(-task.bytes);
             group.add(task);
             bytes += task.bytes;
             if (bytes >= settings.groupBytes() || group.size() >= MAX_GROUP) {
@@ -267,7 +264,7 @@ final class JournalWriter implements AutoCloseable {
             numbers.load(rows);
             // Otherwise an idle journal would keep a transaction open for ever.
             database.commit();
-            closedBecause = null;
+            whyClosed = null;
         } catch (SQLException | RuntimeException e) {
             database.abandon();
             rows = null;
@@ -303,19 +300,19 @@ final class JournalWriter implements AutoCloseable {
 
     private void failedToOpen(Exception e) {
         whyClosed = e;
-        closedBecause = rootOf(e);
+
         reopenAt = System.nanoTime() + settings.reopenDelay().toNanos();
         untidy = false;
     }
 
+    /** The disk's own error, which H2 wraps in errors of its own. */
     private static String rootOf(Throwable failure) {
-        Throwable root = JournalException.root(failure);
+        Throwable root = Throwables.getRootCause(failure);
         return root.getMessage() == null ? root.toString() : root.getMessage();
     }
 
     private void failQueued(Exception cause) {
         for (var task = queue.poll(); task != null; task = queue.poll()) {
-            queuedBytes.addAndGet(-task.bytes);
             failAll(List.of(task), cause);
         }
     }

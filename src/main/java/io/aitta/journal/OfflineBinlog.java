@@ -1,5 +1,6 @@
 package io.aitta.journal;
 
+import com.google.common.base.Throwables;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,27 +20,13 @@ import java.util.UUID;
  */
 public final class OfflineBinlog implements AutoCloseable {
     private static final long BYTES_AT_ONCE = 4 << 20;
-    private static final int BYTE_ARRAYS = 4;
 
     /**
      * One replica's binlog.
      *
      * @param persistenceId node and partition
-     * @param deletedTo rows up to here were deleted as a whole; 0: never
      */
-    public record Replica(String persistenceId, int number, long deletedTo) {}
-
-    /**
-     * One row.
-     *
-     * @param payload null if another program wrote the row; {@code serializer} then tells which one
-     */
-    public record Row(long sequenceNumber, byte[] payload, int serializer) {
-        private static Row of(EventRow row) {
-            return new Row(
-                    row.sequenceNumber(), row.serializerId() == BYTE_ARRAYS ? row.payload() : null, row.serializerId());
-        }
-    }
+    public record Replica(String persistenceId, int number) {}
 
     private final Path directory;
     private final List<BinlogRows> databases = new ArrayList<>();
@@ -104,7 +91,7 @@ public final class OfflineBinlog implements AutoCloseable {
         } catch (IOException | SQLException e) {
             throw new JournalException(
                     "the journal file " + file + " cannot be read: "
-                            + JournalException.root(e).getMessage(),
+                            + Throwables.getRootCause(e).getMessage(),
                     e);
         }
     }
@@ -129,7 +116,7 @@ public final class OfflineBinlog implements AutoCloseable {
             for (var rows : databases) {
                 for (var replica : rows.replicas().entrySet()) {
                     places.put(replica.getKey(), rows);
-                    found.add(new Replica(replica.getKey(), replica.getValue(), rows.deletedTo(replica.getValue())));
+                    found.add(new Replica(replica.getKey(), replica.getValue()));
                 }
             }
             found.sort(Comparator.comparing(Replica::persistenceId));
@@ -142,12 +129,10 @@ public final class OfflineBinlog implements AutoCloseable {
      *
      * @throws JournalException if they cannot be read
      */
-    public List<Row> rows(Replica replica, long from) {
+    public List<EventRow> rows(Replica replica, long from) {
         return reading("rows of " + replica.persistenceId() + " from " + from, () -> {
             var rows = places.get(replica.persistenceId());
-            return rows.events(replica.number(), from, Long.MAX_VALUE, BYTES_AT_ONCE).stream()
-                    .map(Row::of)
-                    .toList();
+            return rows.events(replica.number(), from, Long.MAX_VALUE, BYTES_AT_ONCE);
         });
     }
 
@@ -156,10 +141,9 @@ public final class OfflineBinlog implements AutoCloseable {
      *
      * @throws JournalException if it cannot be read
      */
-    public Optional<Row> checkpoint(Replica replica) {
+    public Optional<EventRow> checkpoint(Replica replica) {
         return reading("the checkpoint of " + replica.persistenceId(), () -> places.get(replica.persistenceId())
-                .checkpoint(replica.number(), Long.MAX_VALUE, Long.MAX_VALUE)
-                .map(Row::of));
+                .checkpoint(replica.number(), Long.MAX_VALUE, Long.MAX_VALUE));
     }
 
     private interface Reading<T> {
@@ -172,7 +156,7 @@ public final class OfflineBinlog implements AutoCloseable {
         } catch (SQLException e) {
             throw new JournalException(
                     "the journal in " + directory + " is damaged: " + what + " cannot be read: "
-                            + JournalException.root(e).getMessage(),
+                            + Throwables.getRootCause(e).getMessage(),
                     e);
         }
     }

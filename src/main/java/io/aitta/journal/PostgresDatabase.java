@@ -24,23 +24,23 @@ final class PostgresDatabase extends SqlDatabase {
     }
 
     @Override
-    Connection connectWriter() throws SQLException {
-        Connection connection = connect();
-        try (Statement statement = connection.createStatement()) {
-            connection.setAutoCommit(false);
+    public BinlogRows openForWriting() throws SQLException {
+        writer = connect();
+        try (Statement statement = writer.createStatement()) {
+            writer.setAutoCommit(false);
             statement.execute("SET SESSION synchronous_commit TO on");
             statement.execute("SELECT pg_advisory_xact_lock(" + DDL_LOCK + ")");
-            prepare(connection, "postgres.sql");
-            return connection;
+            prepare(writer, "postgres.sql");
+            return new SqlRows(writer);
         } catch (SQLException | RuntimeException e) {
-            abandon(connection);
+            abandon();
             throw e;
         }
     }
 
     @Override
-    Connection connectReader() throws SQLException {
-        return connect();
+    public BinlogRows openForReading() throws SQLException {
+        return new SqlRows(connect());
     }
 
     private Connection connect() throws SQLException {
@@ -81,16 +81,18 @@ final class PostgresDatabase extends SqlDatabase {
     }
 
     @Override
-    void abandon(Connection failed) {
+    public void abandon() {
         try {
-            close(failed);
+            close();
         } catch (SQLException e) {
             LOG.warn("closing a failed connection to {} failed too", settings.postgresUrl(), e);
         }
     }
 
     @Override
-    void close(Connection open) throws SQLException {
+    public void close() throws SQLException {
+        var open = writer;
+        writer = null;
         if (open != null) {
             open.close();
         }

@@ -21,7 +21,6 @@ import org.rocksdb.WriteBatch;
  *   v                   the version of this format
  *   n                   the next free number of a replica
  *   r PERSISTENCE ID    the replica's number
- *   d ROW KEY           up to where the replica's events were deleted; the row key has the sequence number 0
  *   c ROW KEY           a checkpoint
  *   e ROW KEY           an event
  * </pre>
@@ -34,7 +33,7 @@ final class RocksRows implements BinlogRows {
     private static final byte[] VERSION = {'v'};
     private static final byte[] NEXT_REPLICA = {'n'};
     private static final byte REPLICA = 'r';
-    private static final byte DELETED = 'd';
+
     private static final byte CHECKPOINT = 'c';
     private static final byte EVENT = 'e';
 
@@ -146,25 +145,7 @@ final class RocksRows implements BinlogRows {
     public void removeReplica(String persistenceId, int replica) throws SQLException {
         removeCheckpoints(replica, 0, Long.MAX_VALUE, Long.MAX_VALUE);
         removed.add(replica);
-        change(batch -> {
-            batch.delete(replicaKey(persistenceId));
-            batch.delete(key(DELETED, replica, 0));
-        });
-    }
-
-    @Override
-    public long deletedTo(int replica) throws SQLException {
-        byte[] found = database.whileOpen(db -> db.get(key(DELETED, replica, 0)));
-        return found == null ? 0 : ByteBuffer.wrap(found).getLong();
-    }
-
-    @Override
-    public void markDeleted(int replica, long toSequence) throws SQLException {
-        if (deletedTo(replica) < toSequence) {
-            change(batch -> batch.put(
-                    key(DELETED, replica, 0),
-                    ByteBuffer.allocate(Long.BYTES).putLong(toSequence).array()));
-        }
+        change(batch -> batch.delete(replicaKey(persistenceId)));
     }
 
     // ---- events -------------------------------------------------------------------------------------------------

@@ -11,38 +11,7 @@ import java.sql.Statement;
 /** The common part of the journal's SQL databases: their tables, and the one connection that writes. */
 abstract class SqlDatabase implements JournalDatabase {
     /** Null while the database is not open for writing. */
-    private Connection writer;
-
-    /** A connection without auto-commit, after {@link #prepare}. */
-    abstract Connection connectWriter() throws SQLException;
-
-    /** A connection with auto-commit. */
-    abstract Connection connectReader() throws SQLException;
-
-    /**
-     * Releases a failed connection, and an embedded database with it, as a crash would. Never throws.
-     *
-     * @param failed null if it could not be opened
-     */
-    abstract void abandon(Connection failed);
-
-    /** @param open null if the database was abandoned */
-    abstract void close(Connection open) throws SQLException;
-
-    @Override
-    public final BinlogRows openForWriting() throws SQLException {
-        writer = connectWriter();
-        return new SqlRows(writer);
-    }
-
-    @Override
-    public final BinlogRows openForReading() throws SQLException {
-        return new SqlRows(connectReader());
-    }
-
-    final Connection writer() {
-        return writer;
-    }
+    Connection writer;
 
     @Override
     public final void commit() throws SQLException {
@@ -52,18 +21,6 @@ abstract class SqlDatabase implements JournalDatabase {
     @Override
     public final void rollback() throws SQLException {
         writer.rollback();
-    }
-
-    @Override
-    public final void abandon() {
-        abandon(writer);
-        writer = null;
-    }
-
-    @Override
-    public final void close() throws SQLException {
-        close(writer);
-        writer = null;
     }
 
     /** Creates missing tables, refuses tables of another version, and commits. */

@@ -167,21 +167,6 @@ final class SqlRows implements BinlogRows {
     }
 
     @Override
-    public long deletedTo(int replica) throws SQLException {
-        return first("SELECT deleted_to FROM aitta_replica WHERE replica = ?", row -> row.getLong(1), replica)
-                .orElse(0L);
-    }
-
-    @Override
-    public void markDeleted(int replica, long toSequence) throws SQLException {
-        update(
-                "UPDATE aitta_replica SET deleted_to = ? WHERE replica = ? AND deleted_to < ?",
-                toSequence,
-                replica,
-                toSequence);
-    }
-
-    @Override
     public long removeOldest(int replica, long toSequence) throws SQLException {
         long last = -1;
         try (PreparedStatement select =

@@ -16,7 +16,7 @@ import io.aitta.core.topology.conductor.PartitionReport;
 import io.aitta.core.topology.conductor.StepOrder;
 import io.aitta.journal.BinlogCodec;
 import io.aitta.journal.BinlogState;
-import io.aitta.journal.Binlogs;
+import io.aitta.journal.EventRow;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -65,12 +65,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     record Perform(StepOrder order, CompletableFuture<Optional<Declined>> answer) implements Command {}
 
     /** The entries that the store lacks were read from the journal, so the replica can begin. */
-    private record Begin(List<Binlogs.Row> rows) implements Command {}
+    private record Begin(List<EventRow> rows) implements Command {}
 
     /** @param peer the node for which the entries were read; this node if they were read to begin */
     private record ReadFailed(NodeId peer, LogIndex from, Throwable cause) implements Command {}
 
-    private record EntriesRead(Effect.ReadLog request, List<Binlogs.Row> rows) implements Command {}
+    private record EntriesRead(Effect.ReadLog request, List<EventRow> rows) implements Command {}
 
     /** A fetch of another replica's store has ended. {@code copy} is empty if it failed. */
     record Fetched(ActorRef<SnapshotFetch.Command> by, Optional<SnapshotFetch.Copy> copy) implements Command {}
@@ -233,7 +233,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     private void readLog(
-            NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<Binlogs.Row>, Command> then) {
+            NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<EventRow>, Command> then) {
         context.pipeToSelf(
                 wiring.binlogs().read(persistenceId().id(), state.rowOf(from), state.sequenceNumber(), maxBytes),
                 (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(peer, from, failure));

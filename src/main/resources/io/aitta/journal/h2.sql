@@ -4,7 +4,7 @@ CREATE TABLE IF NOT EXISTS aitta_journal (
     opened BIGINT NOT NULL
 );
 
--- The number that stands for a persistence id in row keys. Sequence numbers up to deleted_to were deleted.
+-- The number that stands for a persistence id in row keys. deleted_to is always 0.
 CREATE TABLE IF NOT EXISTS aitta_replica (
     replica INT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     persistence_id VARCHAR(255) NOT NULL UNIQUE,

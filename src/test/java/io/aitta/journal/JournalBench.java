@@ -16,7 +16,7 @@ final class JournalBench {
         byte[] payload = new byte[Integer.parseInt(args[1])];
         long seconds = Long.parseLong(args[2]);
         Path directory = Files.createTempDirectory("aitta-journal-bench");
-        try (Journal journal = Journal.open(args[3].equals("h2") ? Rig.h2(directory) : Rig.rocks(directory))) {
+        try (Journal journal = Rig.open(args[3].equals("h2") ? Rig.h2(directory) : Rig.rocks(directory))) {
             for (int round = 0; round < 2; round++) {
                 AtomicInteger rows = new AtomicInteger();
                 CountDownLatch done = new CountDownLatch(replicas);

@@ -4,12 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.persistence.DeleteMessagesFailure;
+import org.apache.pekko.persistence.JournalProtocol;
+import org.apache.pekko.persistence.Persistence;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -24,7 +29,7 @@ abstract class JournalContract {
 
     @BeforeEach
     void start() {
-        journal = Journal.open(config());
+        journal = Rig.open(config());
         kit = ActorTestKit.create("journal", journal.overrides().withFallback(config()));
     }
 
@@ -59,7 +64,7 @@ abstract class JournalContract {
 
     private List<Long> sequenceNumbers(String id, long from, long to, long bytes) {
         return Rig.await(journal.binlogs().read(id, from, to, bytes)).stream()
-                .map(Binlogs.Row::sequenceNumber)
+                .map(EventRow::sequenceNumber)
                 .toList();
     }
 
@@ -80,7 +85,7 @@ abstract class JournalContract {
         assertThat(sequenceNumbers("a", 1, 100, 2_500)).containsExactly(1L, 2L);
         assertThat(sequenceNumbers("a", 4, 100, 10)).as("always at least one").containsExactly(4L);
         assertThat(sequenceNumbers("nobody", 1, 100, 10)).isEmpty();
-        byte[] event = Rig.await(journal.binlogs().read("a", 1, 1, 10)).get(0).event();
+        byte[] event = Rig.await(journal.binlogs().read("a", 1, 1, 10)).get(0).payload();
         assertThat(event).hasSize(1000);
     }
 
@@ -103,7 +108,7 @@ abstract class JournalContract {
         Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE));
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(40L);
         assertThat(snapshots("a")).containsExactly(40L);
-        assertThat(Rig.read(journal, "a", BinlogRows::highest)).isEqualTo(40);
+        assertThat(Rig.read(journal, "a", BinlogRows::newest)).isEqualTo(40);
         assertThat(Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE))).isZero();
         assertThat(Rig.await(journal.binlogs().purge("nobody", 7))).isZero();
     }
@@ -121,14 +126,14 @@ abstract class JournalContract {
     }
 
     @Test
-    void theSequenceNumberSurvivesEvenThePluginsOwnDelete() {
-        add("a", 7, 10);
-        Rig.await(journal.binlogs().delete("a", 100));
-        assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).isEmpty();
-        restart();
-        assertThat(Rig.read(journal, "a", BinlogRows::highest)).isEqualTo(7);
-        add("a", 1, 10);
-        assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(8L);
+    void aDeletionThroughPekkoIsRefusedAndRemovesNothing() {
+        add("a", 3, 10);
+        var probe = kit.<DeleteMessagesFailure>createTestProbe();
+        Persistence.get(kit.system())
+                .journalFor("", ConfigFactory.empty())
+                .tell(new JournalProtocol.DeleteMessagesTo("a", 2, Adapter.toClassic(probe.ref())), null);
+        assertThat(probe.receiveMessage().cause()).hasMessageContaining("use Binlogs.purge");
+        assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(1L, 2L, 3L);
     }
 
     @Test

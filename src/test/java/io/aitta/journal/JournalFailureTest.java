@@ -34,7 +34,7 @@ class JournalFailureTest {
     @BeforeEach
     void open() {
         FaultyFilePath.register();
-        journal = Journal.open(Rig.h2(directory, "faulty:"));
+        journal = Rig.open(Rig.h2(directory, "faulty:"));
     }
 
     @AfterEach
@@ -66,7 +66,7 @@ class JournalFailureTest {
         writeUntilItWorks();
         assertAllThere();
         journal.close();
-        journal = Journal.open(Rig.h2(directory, "faulty:"));
+        journal = Rig.open(Rig.h2(directory, "faulty:"));
         assertAllThere();
     }
 
@@ -178,11 +178,11 @@ class JournalFailureTest {
         FaultyFilePath.full = true;
         assertFails();
         journal.close();
-        assertThatThrownBy(() -> Journal.open(Rig.h2(directory, "faulty:")))
+        assertThatThrownBy(() -> Rig.open(Rig.h2(directory, "faulty:")))
                 .isInstanceOf(JournalException.class)
                 .hasMessageContaining("No space left on device");
         FaultyFilePath.full = false;
-        journal = Journal.open(Rig.h2(directory, "faulty:"));
+        journal = Rig.open(Rig.h2(directory, "faulty:"));
         assertAllThere();
         writeSome(10);
         assertAllThere();

@@ -42,7 +42,7 @@ class JournalPowerCutTest {
     void everyAcknowledgedRowSurvivesPowerCuts(long seed, double survivors) throws Exception {
         Random random = new Random(seed);
         for (int cut = 0; cut < CUTS; cut++) {
-            Journal journal = Journal.open(config());
+            Journal journal = Rig.open(config());
             verify(journal);
             if (random.nextBoolean()) {
                 PowerCutFilePath.cutAtForce(
@@ -52,7 +52,7 @@ class JournalPowerCutTest {
             PowerCutFilePath.cut(directory.toString(), survivors, random);
             journal.close();
         }
-        try (Journal journal = Journal.open(config())) {
+        try (Journal journal = Rig.open(config())) {
             verify(journal);
         }
         assertThat(acknowledgements).as("seed %d", seed).hasValueGreaterThan(CUTS * 10);

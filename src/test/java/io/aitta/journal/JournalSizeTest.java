@@ -30,7 +30,7 @@ class JournalSizeTest {
     void theFileStaysBelowABoundUnderConstantOverwrite() throws Exception {
         long bytes = 0;
         long biggest = 0;
-        try (Journal journal = Journal.open(Rig.h2(directory))) {
+        try (Journal journal = Rig.open(Rig.h2(directory))) {
             Semaphore inFlight = new Semaphore(64);
             for (int step = 1; step <= 20; step++) {
                 long until = step * 10_000_000L;

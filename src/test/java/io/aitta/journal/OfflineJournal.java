@@ -13,7 +13,7 @@ public final class OfflineJournal {
     private OfflineJournal() {}
 
     private static Journal open(Path directory) {
-        return Journal.open(Rig.h2(directory));
+        return Rig.open(Rig.h2(directory));
     }
 
     /** Returns all persistence ids that have any data. */

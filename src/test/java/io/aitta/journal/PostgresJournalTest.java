@@ -56,8 +56,8 @@ class PostgresJournalTest extends JournalContract {
 
     @Test
     void twoNodesMayShareADatabase() {
-        try (Journal first = Journal.open(config());
-                Journal second = Journal.open(config())) {
+        try (Journal first = Rig.open(config());
+                Journal second = Rig.open(config())) {
             for (int i = 1; i <= 50; i++) {
                 var one = Rig.write(first, "node-1", i, new byte[10]);
                 var two = Rig.write(second, "node-2", i, new byte[10]);
@@ -71,7 +71,7 @@ class PostgresJournalTest extends JournalContract {
 
     @Test
     void allThatWasAcknowledgedIsThereAfterTheDatabaseCrashedAndTheJournalConnectsAgain() throws Exception {
-        try (Journal journal = Journal.open(config())) {
+        try (Journal journal = Rig.open(config())) {
             for (int i = 1; i <= 20; i++) {
                 Rig.await(Rig.write(journal, "a", i, new byte[10]));
             }
@@ -102,7 +102,7 @@ class PostgresJournalTest extends JournalContract {
     void anUnreachableDatabaseIsNamed() {
         Config wrong = ConfigFactory.parseMap(Map.of("aitta.journal.postgres.url", "jdbc:postgresql://127.0.0.1:1/x"))
                 .withFallback(config());
-        assertThatThrownBy(() -> Journal.open(wrong))
+        assertThatThrownBy(() -> Rig.open(wrong))
                 .isInstanceOf(JournalException.class)
                 .hasMessageContaining("jdbc:postgresql://127.0.0.1:1/x")
                 .hasMessageContaining("aitta.journal.postgres.url");

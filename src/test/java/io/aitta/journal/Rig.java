@@ -2,6 +2,7 @@ package io.aitta.journal;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.aitta.metrics.JournalMetrics;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -45,6 +46,10 @@ final class Rig {
                         """))
                 .withFallback(ConfigFactory.parseResources("aitta-journal.conf"))
                 .withFallback(ConfigFactory.load());
+    }
+
+    static Journal open(Config config) {
+        return Journal.open(config, JournalMetrics.none());
     }
 
     static EventRow row(long sequenceNumber, byte[] payload) {

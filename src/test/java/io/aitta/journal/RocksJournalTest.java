@@ -30,7 +30,7 @@ class RocksJournalTest extends JournalContract {
     @Test
     void theTopologysBinlogIsKeptWhereSqlCanReadIt(@TempDir Path own) {
         String meta = "n1|" + PartitionId.META;
-        try (Journal journal = Journal.open(Rig.rocks(own))) {
+        try (Journal journal = Rig.open(Rig.rocks(own))) {
             Rig.await(Rig.write(journal, meta, 1, new byte[10]));
             Rig.await(Rig.write(journal, "n1|users@3/0", 1, new byte[20]));
         }
@@ -47,17 +47,17 @@ class RocksJournalTest extends JournalContract {
 
     @Test
     void whatACrashCutOffAtTheEndIsNoDamageButALostDatabaseIs(@TempDir Path own) throws Exception {
-        try (Journal journal = Journal.open(Rig.rocks(own))) {
+        try (Journal journal = Rig.open(Rig.rocks(own))) {
             for (int i = 1; i <= 50; i++) {
                 Rig.await(Rig.write(journal, "a", i, new byte[100]));
             }
         }
         appendHalfARecord(own);
-        try (Journal journal = Journal.open(Rig.rocks(own))) {
+        try (Journal journal = Rig.open(Rig.rocks(own))) {
             assertThat(Rig.rows(journal, "a")).hasSize(50);
         }
         Files.delete(own.resolve("binlog/CURRENT"));
-        assertThatThrownBy(() -> Journal.open(Rig.rocks(own)))
+        assertThatThrownBy(() -> Rig.open(Rig.rocks(own)))
                 .isInstanceOf(JournalException.class)
                 .hasMessageContaining("are missing")
                 .hasMessageContaining("Restore the data directory");
@@ -75,7 +75,7 @@ class RocksJournalTest extends JournalContract {
 
     @Test
     void aSecondUserOfTheSameDirectoryIsRefused() {
-        assertThatThrownBy(() -> Journal.open(config()))
+        assertThatThrownBy(() -> Rig.open(config()))
                 .isInstanceOf(JournalException.class)
                 .hasMessageContaining("in use");
     }

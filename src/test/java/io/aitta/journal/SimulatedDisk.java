@@ -213,9 +213,9 @@ public final class SimulatedDisk {
     public Binlogs binlogs() {
         return new Binlogs(null) {
             @Override
-            public CompletionStage<List<Binlogs.Row>> read(String persistenceId, long from, long to, long maxBytes) {
+            public CompletionStage<List<EventRow>> read(String persistenceId, long from, long to, long maxBytes) {
                 return SimulatedDisk.this.read(() -> {
-                    var found = new ArrayList<Binlogs.Row>();
+                    var found = new ArrayList<EventRow>();
                     long bytes = 0;
                     for (var row :
                             rowsOf(persistenceId).subMap(from, true, to, true).values()) {
@@ -224,7 +224,7 @@ public final class SimulatedDisk {
                         if (!found.isEmpty() && bytes > maxBytes) {
                             break;
                         }
-                        found.add(new Binlogs.Row(row.sequenceNr(), payload));
+                        found.add(Rig.row(row.sequenceNr(), payload));
                     }
                     return found;
                 });

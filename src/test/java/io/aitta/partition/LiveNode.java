@@ -10,6 +10,7 @@ import io.aitta.core.kv.Value;
 import io.aitta.core.replication.ReplicationConfig;
 import io.aitta.core.replication.Status;
 import io.aitta.journal.Journal;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
 import io.aitta.metrics.NodeFigures;
@@ -86,7 +87,7 @@ public final class LiveNode implements AutoCloseable {
                         "pekko.cluster.roles", NodeDirectory.rolesOf(id, peers.port())))
                 .withFallback(ConfigFactory.parseResources("cluster-in-a-test.conf"))
                 .withFallback(ConfigFactory.load());
-        journal = Journal.open(config);
+        journal = Journal.open(config, JournalMetrics.none());
         metrics = new Metrics(
                 new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000),
                 Tracing.off(),

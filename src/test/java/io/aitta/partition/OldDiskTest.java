@@ -90,7 +90,7 @@ class OldDiskTest {
                 .toCompletableFuture()
                 .get(20, TimeUnit.SECONDS)
                 .stream()
-                .map(row -> BinlogCodec.decodeEvent((byte[]) row.event()))
+                .map(row -> BinlogCodec.decodeEvent((byte[]) row.payload()))
                 .toList();
         assertThat(events).hasAtLeastOneElementOfType(BinlogEvent.SnapshotInstalled.class);
     }

@@ -64,6 +64,8 @@ public final class ReplicaCore {
      * this replica. Its data cannot be trusted until a full copy has replaced it.
      */
     private boolean diverged;
+    /** The term of the primary from which a full copy was last requested. */
+    private Term copyTerm = Term.ZERO;
     /**
      * The minimum index of a full copy that a replica without data may install. An older copy may lack entries that were
      * committed before the primary knew that this replica has no data. Present only once the primary knows this.
@@ -819,6 +821,7 @@ public final class ReplicaCore {
                     new PeerMessage.AppendReply(
                             offer.term(), offer.sentNanos(), agrees, agrees ? commit : LogIndex.ZERO, copyRequest));
             if (isAnswer && (!agrees || offer.index().isAfter(commit))) {
+                copyTerm = offer.term();
                 step.effects().add(new Effect.FetchSnapshot(from));
             }
         }
@@ -843,7 +846,9 @@ public final class ReplicaCore {
         boolean isEmpty = isDiskRestored() && ready.index().equals(LogIndex.ZERO);
         var group = isEmpty ? durable.log().baseMembership() : ready.membership();
         boolean tellsGroup = !group.equals(Membership.NONE);
-        if (!goesOn || !goesFarEnough || !tellsGroup) {
+        // If the group was recovered by force during the copy, the new primary may lack some of its entries.
+        boolean isOutdated = copyTerm.isOfEarlierEraThan(durable.term());
+        if (!goesOn || !goesFarEnough || !tellsGroup || isOutdated) {
             step.effects().add(new Effect.DiscardSnapshot());
             return;
         }

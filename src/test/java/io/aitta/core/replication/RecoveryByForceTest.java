@@ -287,4 +287,17 @@ class RecoveryByForceTest {
         assertThat(second.effects).noneMatch(Effect.FetchSnapshot.class::isInstance);
         assertThat(second.durable.log().lastIndex()).isEqualTo(index(10));
     }
+
+    /** The copy may have entries that the recovery has given up, and the new primary would count them as its own. */
+    @Test
+    void aCopyThatWasBegunBeforeTheRecoveryIsDiscarded() {
+        var lagging = Bench.follower(B);
+        lagging.hear(A, Bench.offer(Bench.term(1), 9));
+        var recovered = survivor.durable.term();
+        lagging.hear(C, append(recovered, 0, index(5), recovered, List.of(), index(5)));
+        lagging.sent.clear();
+        lagging.tell(new Input.SnapshotReady(index(9), Bench.term(1), Bench.ABC));
+        assertThat(lagging.effects).last().isEqualTo(new Effect.DiscardSnapshot());
+        assertThat(lagging.sent).isEmpty();
+    }
 }

@@ -12,6 +12,9 @@ import java.util.Optional;
  * <p>Every method throws {@link SQLException} if the database fails, and {@link JournalException} if a row is refused.
  */
 interface BinlogRows extends AutoCloseable {
+    /** The size of one step of {@link #removeOldest} in SQL. H2 needs many times the size of a commit in memory, in one array. */
+    long BYTES_REMOVED_AT_ONCE = 1 << 20;
+
     /** All persistence ids with their numbers. */
     Map<String, Integer> replicas() throws SQLException;
 

@@ -1,5 +1,7 @@
 package io.aitta.journal;
 
+import com.google.common.collect.ConcurrentHashMultiset;
+import com.google.common.collect.Multiset;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +18,8 @@ import java.util.stream.Collectors;
  */
 public class Binlogs {
     private final Journal journal;
+    /** The number of purges in progress for each persistence id. */
+    private final Multiset<String> purging = ConcurrentHashMultiset.create();
     /** Completes with the last piece that was removed. */
     private CompletionStage<?> lastPiece = CompletableFuture.completedFuture(null);
 
@@ -60,14 +64,16 @@ public class Binlogs {
      * @return how many rows were removed
      */
     public CompletionStage<Long> purge(String persistenceId, long toSequence) {
-        return submit(persistenceId, (rows, replica) -> {
+        purging.add(persistenceId);
+        return submit(persistenceId, 0, (rows, replica) -> {
                     var newest = rows.checkpoint(replica, Long.MAX_VALUE, Long.MAX_VALUE);
                     if (newest.isPresent()) {
                         rows.removeCheckpoints(replica, 0, newest.get().sequenceNumber() - 1, Long.MAX_VALUE);
                     }
                     return Math.min(toSequence, rows.newest(replica) - 1);
                 })
-                .thenCompose(to -> removePieces(persistenceId, to, 0));
+                .thenCompose(to -> removePieces(persistenceId, to, 0))
+                .whenComplete((removed, failure) -> purging.remove(persistenceId));
     }
 
     /**
@@ -78,7 +84,7 @@ public class Binlogs {
      */
     public CompletionStage<Long> drop(String persistenceId) {
         return removePieces(persistenceId, Long.MAX_VALUE, 0)
-                .thenCompose(removed -> submit(persistenceId, (rows, replica) -> {
+                .thenCompose(removed -> submit(persistenceId, 0, (rows, replica) -> {
                             rows.removeReplica(persistenceId, replica);
                             return removed;
                         })
@@ -93,21 +99,27 @@ public class Binlogs {
         if (toSequence <= 0) {
             return CompletableFuture.completedFuture(removedBefore);
         }
-        return inTurn(() -> submit(persistenceId, (rows, replica) -> rows.removeOldest(replica, toSequence)))
+        Supplier<CompletionStage<Long>> piece = () -> submit(
+                persistenceId,
+                BinlogRows.BYTES_REMOVED_AT_ONCE,
+                (rows, replica) -> rows.removeOldest(replica, toSequence));
+        // If purging falls behind, its pieces queue up like writes, so that a binlog cannot grow faster than it
+        // shrinks.
+        return (purging.count(persistenceId) > 1 ? piece.get() : inTurn(piece))
                 .thenCompose(removed -> removed == 0
                         ? CompletableFuture.completedFuture(removedBefore)
                         : removePieces(persistenceId, toSequence, removedBefore + removed));
     }
 
     /** Does work with the rows of a persistence id. If the journal has none, the result is 0. */
-    private CompletableFuture<Long> submit(String persistenceId, BinlogWork<Long> work) {
+    private CompletableFuture<Long> submit(String persistenceId, long bytes, BinlogWork<Long> work) {
         BinlogWork<Long> known = (rows, replica) -> replica == ReplicaNumbers.NONE ? 0L : work.on(rows, replica);
-        return journal.of(persistenceId).writer().submit(persistenceId, false, 0, known);
+        return journal.of(persistenceId).writer().submit(persistenceId, false, bytes, known);
     }
 
     /**
-     * Runs one piece of work at a time, for all replicas together. All replicas purge at the same time, after a checkpoint. In a
-     * single commit, H2 would need many times the commit's size in memory, in one array.
+     * Runs one piece of work at a time, for all replicas together. All replicas purge at the same time, after a checkpoint, and
+     * writes should not wait for all of them.
      */
     private synchronized <T> CompletionStage<T> inTurn(Supplier<CompletionStage<T>> piece) {
         CompletionStage<T> turn = lastPiece.handle((done, failure) -> null).thenCompose(ignored -> piece.get());

@@ -15,8 +15,6 @@ import java.util.Optional;
 final class SqlRows implements BinlogRows {
     /** H2 keeps the whole result of a query in memory, so large ones are asked for in pieces. */
     private static final int ROWS_AT_ONCE = 256;
-    /** One commit that removes much more would take H2 many times its size in memory, in one array. */
-    private static final long BYTES_REMOVED_AT_ONCE = 1 << 20;
 
     private static final String INSERT = "INSERT INTO aitta_event"
             + "(row_key, writer, written_at, adapter_manifest, ser_id, ser_manifest, payload) VALUES (?, ?, ?, ?, ?, ?, ?)";

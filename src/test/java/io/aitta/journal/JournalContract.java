@@ -7,7 +7,9 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.IntStream;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -188,5 +190,27 @@ abstract class JournalContract {
         bad.forEach(write -> assertThatThrownBy(() -> Rig.await(write)).isNotNull());
         assertThat(Rig.rows(journal, "a")).hasSize(1);
         assertThat(Rig.rows(journal, "good-3")).hasSize(20);
+    }
+
+    /** Each replica always has one write in progress, and purges all but its newest row after every five. */
+    @Test
+    void purgingKeepsUpWithWriting() {
+        var ids = IntStream.range(0, 16).mapToObj(i -> "r" + i).toList();
+        var payload = new byte[100_000];
+        ids.stream().map(id -> writeAndPurge(id, 1, 60, payload)).toList().forEach(Rig::await);
+        try (var disk = new StalledDisk(journal, "r0")) {
+            assertThat(ids).allSatisfy(id -> assertThat(Rig.rows(journal, id).size())
+                    .as("rows left of 60")
+                    .isLessThanOrEqualTo(20));
+        }
+    }
+
+    private CompletionStage<Void> writeAndPurge(String id, long row, long last, byte[] payload) {
+        return Rig.write(journal, id, row, payload).thenCompose(written -> {
+            if (row % 5 == 0) {
+                journal.binlogs().purge(id, row - 1);
+            }
+            return row == last ? CompletableFuture.completedFuture(null) : writeAndPurge(id, row + 1, last, payload);
+        });
     }
 }

@@ -13,6 +13,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.StashBuffer;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Receives the requests for a partition whose replica is not running on this node. The senders have an older or newer topology.
@@ -23,22 +24,28 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     /** The maximum number of requests that wait for the replica to start. */
     static final int WAITING = 1_000;
 
+    /** The longest time that a request waits, and the time without messages after which this actor stops. */
     private static final Duration IDLE = Duration.ofSeconds(5);
+    /** The interval at which waiting requests are handled again. */
+    private static final Duration TICK = Duration.ofMillis(50);
 
     private final PartitionId id;
     private final ReplicaWiring wiring;
     private final Consumer<ActorRef<Replica.Command>> passivate;
     private final StashBuffer<Replica.Command> waiting;
+    private final TimerScheduler<Replica.Command> timers;
 
     static Behavior<Replica.Command> create(
             PartitionId id, ReplicaWiring wiring, Consumer<ActorRef<Replica.Command>> passivate) {
         return Behaviors.withStash(
                 WAITING,
-                waiting -> Behaviors.setup(context -> new AbsentReplica(context, id, wiring, passivate, waiting)));
+                waiting -> Behaviors.setup(context -> Behaviors.withTimers(
+                        timers -> new AbsentReplica(context, timers, id, wiring, passivate, waiting))));
     }
 
     private AbsentReplica(
             ActorContext<Replica.Command> context,
+            TimerScheduler<Replica.Command> timers,
             PartitionId id,
             ReplicaWiring wiring,
             Consumer<ActorRef<Replica.Command>> passivate,
@@ -48,6 +55,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
         this.wiring = wiring;
         this.passivate = passivate;
         this.waiting = waiting;
+        this.timers = timers;
         context.setReceiveTimeout(IDLE, Replica.Signal.IDLE);
     }
 
@@ -56,6 +64,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
         return newReceiveBuilder()
                 .onMessage(Replica.Request.class, this::onRequest)
                 .onMessageEquals(Replica.Signal.WAKE, this::onWake)
+                .onMessageEquals(Replica.Signal.TICK, () -> waiting.unstashAll(this))
                 .onMessageEquals(Replica.Signal.IDLE, this::onIdle)
                 .onMessageEquals(Replica.Signal.STOP, this::onStop)
                 // The replica was removed, so messages other than requests have no use.
@@ -103,30 +112,33 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     }
 
     private void keepOrRefuse(Replica.Request request) {
+        long now = wiring.replicas().clock().nanos();
         if (!isToCome()) {
             var reason = wiring.placements().isGone(id) ? Reason.PARTITION_NOT_FOUND : Reason.NO_PRIMARY;
             request.refuse(reason, "node " + wiring.self() + " holds no replica of " + id);
+        } else if (request.isLate(now) || now - request.sinceNanos() > IDLE.toNanos()) {
+            refuseAsNotStarted(request);
         } else if (waiting.isFull()) {
             request.refuse(Reason.OVERLOADED, WAITING + " requests wait for the replica of " + id + " to be started");
         } else {
             waiting.stash(request);
+            if (!timers.isTimerActive(Replica.Signal.TICK)) {
+                timers.startSingleTimer(Replica.Signal.TICK, TICK);
+            }
         }
     }
 
     private Behavior<Replica.Command> onIdle() {
-        refuseAll();
         passivate.accept(getContext().getSelf());
         return this;
     }
 
     private Behavior<Replica.Command> onStop() {
-        refuseAll();
+        waiting.forEach(request -> refuseAsNotStarted((Replica.Request) request));
         return Behaviors.stopped();
     }
 
-    private void refuseAll() {
-        waiting.forEach(request -> ((Replica.Request) request)
-                .refuse(Reason.NO_PRIMARY, "the replica of " + id + " on " + wiring.self() + " was not started"));
-        waiting.clear();
+    private void refuseAsNotStarted(Replica.Request request) {
+        request.refuse(Reason.NO_PRIMARY, "the replica of " + id + " on " + wiring.self() + " was not started");
     }
 }

@@ -9,6 +9,8 @@ import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Input.Change;
 import io.aitta.partition.PartitionAccess.ReadLevel;
+import io.aitta.partition.PartitionAccess.Reason;
+import io.aitta.partition.PartitionAccess.Refusal;
 import io.aitta.store.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -160,6 +162,20 @@ class ReplicaHostTest {
         assignments.found(fresh, Statuses.N2);
         n2.review();
         asker.expectMessageClass(Replica.Written.class);
+    }
+
+    @Test
+    void whatWaitsForAReplicaToStartIsRefusedAtItsDeadline() {
+        var fresh = new PartitionId("r", 5, 0);
+        assignments.ahead.put(fresh, List.of(Statuses.N2));
+        var asker = n1.kit.<Replica.Answer>createTestProbe();
+        var operations = List.of(Operations.delete(ByteString.copyFromUtf8("k"), null));
+        var absent = n1.entities.of(fresh, Statuses.N2);
+        absent.tell(Requests.write(1, 0, false, 30_000, asker.getRef(), 0, operations));
+        absent.tell(Requests.write(2, 0, false, 200, asker.getRef(), 0, operations));
+        var late = asker.expectMessageClass(Replica.Settled.class, Duration.ofSeconds(20));
+        assertThat(late.ranges()).containsExactly(new Replica.Range(2, 0, 1));
+        assertThat(((Refusal) late.answer()).reason()).isEqualTo(Reason.NO_PRIMARY);
     }
 
     @Test

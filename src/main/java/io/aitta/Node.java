@@ -179,10 +179,11 @@ final class Node implements AutoCloseable {
         var metricsSettings = MetricsSettings.read(settings);
         metrics = opened(new Metrics(metricsSettings, Tracing.of(settings, self.value()), self.value()));
         var storeDir = directory.path().resolve("store");
-        requireBinlogs(journalDir, storeDir);
+        requireJournal(journalDir, storeDir);
         var journal = opened(Journal.open(config, metrics.journal()));
         var store = opened(
                 RocksStore.open(storeDir, replicaSettings.blockCacheBytes(), replicaSettings.writeBufferBytes()));
+        requireBinlogs(journal, store);
         var clusterFile = new ClusterFile(directory.path());
         NodeSystem.requireKnownHost(settings.node().host());
         var peers = peerConnections(config, security);
@@ -353,15 +354,33 @@ final class Node implements AutoCloseable {
                 redisPort == 0 ? "no port" : HostPort.of(settings.node().host(), redisPort));
     }
 
-    /** Refuses to start without the binlogs. The node would have forgotten its votes, and could vote twice. */
-    private void requireBinlogs(Path journalDir, Path storeDir) {
-        boolean isInFiles = !settings.section("aitta.journal").string("backend").equals("postgres");
-        if (isInFiles && Files.exists(storeDir.resolve("CURRENT")) && !OfflineBinlog.isIn(journalDir)) {
-            throw new NotAvailableException("the binlogs of this node are missing: there are none in " + journalDir
-                    + ", but there is data in " + storeDir
-                    + ". Mount the disk if it has one of its own, correct aitta.journal.dir, restore the whole data directory from a copy,"
-                    + " or start a node with an empty directory and another --node-id");
+    /** Refuses to create a new journal for an existing store, for example in the place of a disk that is not mounted. */
+    private void requireJournal(Path journalDir, Path storeDir) {
+        if (!isInPostgres() && Files.exists(storeDir.resolve("CURRENT")) && !OfflineBinlog.isIn(journalDir)) {
+            throw binlogsMissing("there are none in " + journalDir + ", but there is data in " + storeDir);
         }
+    }
+
+    /** Refuses to start if a replica has data but no binlog. It would have forgotten its votes and its newest writes. */
+    private void requireBinlogs(Journal journal, RocksStore store) {
+        var missing = ReplicaHost.withoutBinlog(self, store, journal.binlogs());
+        if (!missing.isEmpty()) {
+            throw binlogsMissing(
+                    "the journal has none for " + missing.size() + " replicas with data, such as " + missing.get(0));
+        }
+    }
+
+    private NotAvailableException binlogsMissing(String evidence) {
+        return new NotAvailableException(
+                "the binlogs of this node are missing: " + evidence
+                        + (isInPostgres()
+                                ? ". Correct aitta.journal.backend or aitta.journal.postgres.url"
+                                : ". Mount the disk if it has one of its own, correct aitta.journal.dir")
+                        + ", restore the whole data directory from a copy, or start a node with an empty directory and another --node-id");
+    }
+
+    private boolean isInPostgres() {
+        return settings.section("aitta.journal").string("backend").equals("postgres");
     }
 
     /** Registers the metrics that are read from the node's state. All others are counted where things happen. */

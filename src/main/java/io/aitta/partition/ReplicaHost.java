@@ -1,8 +1,12 @@
 package io.aitta.partition;
 
+import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.journal.Binlogs;
+import io.aitta.store.Store;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -59,6 +63,20 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     public static Behavior<Command> create(ReplicaWiring wiring, ReplicaEntities entities) {
         return Behaviors.setup(
                 context -> Behaviors.withTimers(timers -> new ReplicaHost(context, timers, wiring, entities)));
+    }
+
+    /** The partitions that have data in the store, but no binlog. Replicas that are being removed need none. */
+    public static List<PartitionId> withoutBinlog(NodeId self, Store store, Binlogs binlogs) {
+        var known = binlogs.persistenceIds();
+        return store.partitions().stream()
+                .filter(id -> {
+                    var mark = store.replica(id).mark();
+                    return mark.getAppliedIndex() > 0
+                            && !mark.getLeaving()
+                            && !known.contains(ReplicaLog.persistenceId(self, id));
+                })
+                .sorted()
+                .toList();
     }
 
     private ReplicaHost(

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * A real PostgreSQL server for a test: an empty database in a temporary directory, on a free port of 127.0.0.1. If the test runs
  * as root, the server runs as the user {@code postgres}, because PostgreSQL refuses to run as root.
  */
-final class PostgresServer implements AutoCloseable {
+public final class PostgresServer implements AutoCloseable {
     private final Path binaries;
     private final Path data;
     private final int port;
@@ -29,7 +29,7 @@ final class PostgresServer implements AutoCloseable {
     }
 
     /** Returns the program directory of the newest installed PostgreSQL. */
-    static Optional<Path> installed() {
+    public static Optional<Path> installed() {
         Path root = Path.of("/usr/lib/postgresql");
         if (!Files.isDirectory(root)) {
             return Optional.empty();
@@ -45,7 +45,7 @@ final class PostgresServer implements AutoCloseable {
         }
     }
 
-    static PostgresServer start(Path binaries) throws Exception {
+    public static PostgresServer start(Path binaries) throws Exception {
         Path data = Files.createTempDirectory("aitta-postgres");
         if (isRoot()) {
             run(List.of("chown", "postgres", data.toString()));
@@ -73,7 +73,7 @@ final class PostgresServer implements AutoCloseable {
         runAsUser("pg_ctl", "-D", data.toString(), "-m", "immediate", "-w", "stop");
     }
 
-    String url() {
+    public String url() {
         return "jdbc:postgresql://127.0.0.1:" + port + "/postgres";
     }
 

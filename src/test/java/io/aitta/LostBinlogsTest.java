@@ -1,0 +1,87 @@
+package io.aitta;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.google.protobuf.ByteString;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.ServeOptions;
+import io.aitta.config.Settings;
+import io.aitta.core.NodeId;
+import io.aitta.core.PartitionId;
+import io.aitta.core.kv.Batches;
+import io.aitta.core.kv.Operations;
+import io.aitta.journal.PostgresServer;
+import io.aitta.store.ReplicaStore;
+import io.aitta.store.RocksStore;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A replica without its binlog would serve what its store has, and miss the writes and votes since the last checkpoint. */
+class LostBinlogsTest {
+    @TempDir
+    Path dir;
+
+    @Test
+    void aNodeWithDataIsRefusedWithAnEmptyPostgresDatabase() throws Exception {
+        var binaries = PostgresServer.installed();
+        assumeTrue(binaries.isPresent(), "PostgreSQL is not installed (Debian: apt-get install postgresql)");
+        changeStore(LostBinlogsTest::write);
+        try (var postgres = PostgresServer.start(binaries.get())) {
+            var settings = Map.of(
+                    "aitta.journal.backend",
+                    "postgres",
+                    "aitta.journal.postgres.url",
+                    postgres.url(),
+                    "aitta.journal.postgres.user",
+                    "aitta");
+            assertThatThrownBy(() -> start(settings))
+                    .hasMessageContainingAll(
+                            "the binlogs of this node are missing", "p@3/0", "aitta.journal.postgres.url");
+        }
+    }
+
+    @Test
+    void aNodeIsRefusedIfItsJournalLacksOneBinlogUnlessThatReplicaWasBeingRemoved() throws IOException {
+        start(Map.of());
+        changeStore(LostBinlogsTest::write);
+        assertThatThrownBy(() -> start(Map.of()))
+                .hasMessageContainingAll("the binlogs of this node are missing", "p@3/0");
+        changeStore(ReplicaStore::leave);
+        start(Map.of());
+    }
+
+    private static void write(ReplicaStore replica) {
+        var set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
+        replica.apply(1, 1, Batches.encode(1, List.of(set)));
+    }
+
+    private void changeStore(Consumer<ReplicaStore> change) throws IOException {
+        try (var directory = directory();
+                var store = RocksStore.open(directory.path().resolve("store"), 8 << 20, 4 << 20)) {
+            change.accept(store.replica(new PartitionId("p", 3, 0)));
+        }
+    }
+
+    private void start(Map<String, String> settings) throws IOException {
+        var keys = new HashMap<>(settings);
+        for (var port : List.of("grpc.port", "http.port", "redis.port", "node.cluster-port", "node.replication-port")) {
+            keys.put("aitta." + port, "0");
+        }
+        try (var directory = directory()) {
+            Node.start(Settings.load(new ServeOptions(Optional.empty(), Map.of(), keys)), directory)
+                    .close();
+        }
+    }
+
+    private DataDirectory directory() {
+        return DataDirectory.open(dir.resolve("n1"), Optional.of(new NodeId("n1")));
+    }
+}

@@ -241,6 +241,7 @@ final class Node implements AutoCloseable {
                     wiring.mail().report(room);
                     recovery.onRoomChecked(room);
                 }));
+        copies.limitBy(disk::hasRoomForCopy);
         spawn(SnapshotServer.create(replicas, copies), SnapshotServer.NAME);
         spawn(ScanServer.create(scans), ScanServer.NAME);
         var admission = new Admission(settings.limits());

@@ -3,6 +3,7 @@ package io.aitta.partition;
 import io.aitta.config.Settings;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
 
 /**
  * Limits the number and the bandwidth of full copies that a node sends and fetches, so that they do not slow down clients.
@@ -20,6 +21,7 @@ public final class CopyLimits {
     final Pace fetching;
     private final Pace comparing;
     private final Semaphore fetches;
+    private volatile LongPredicate room = bytes -> true;
 
     /**
      * @param copiesAtOnce maximum number, at least 1
@@ -42,6 +44,15 @@ public final class CopyLimits {
                 "copy-bandwidth",
                 "0 (no limit), or at least 1 MiB a second");
         return new CopyLimits(section.integer("copies-at-once", 1, MAX_COPIES), bytesPerSecond);
+    }
+
+    /** @param hasRoom whether the disk has room for a copy that has this many bytes left; must not block */
+    public void limitBy(LongPredicate hasRoom) {
+        room = hasRoom;
+    }
+
+    boolean hasRoomFor(long bytes) {
+        return room.test(bytes);
     }
 
     /** Limits the bandwidth of comparisons of replicas. */

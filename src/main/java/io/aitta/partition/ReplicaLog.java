@@ -379,6 +379,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             inFlight.applying(index);
             inFlight.applied(index, entry.term(), local.stalls.watch(() -> applyToStore(entry, state)));
         }
+        // An offer that was sent before the last copy was installed may have begun another one.
+        copy.callOff();
         local.awaitsCopy = false;
         local.notifyProgress();
     }

@@ -20,8 +20,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Copies the store of one replica from another node into a staging area, chunk by chunk. Lost or damaged chunks are requested
- * again. When it ends, it sends the result to the log and stops. If it is stopped early, the copied data is removed with the
- * next staging or with the replica. The caller must have called {@link CopyLimits#beginFetch}; this actor calls
+ * again. When it ends, it sends the result to the log and stops. If it does not get a complete copy, it removes the
+ * copied data. The caller must have called {@link CopyLimits#beginFetch}; this actor calls
  * {@code endFetch}.
  */
 final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
@@ -56,6 +56,8 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
     private byte[] afterRow;
     private int tries;
     private long bytes;
+    /** Whether the log has got the copy, and so must install or discard it. */
+    private boolean isDelivered;
 
     static Behavior<Command> create(
             NodeId source, LocalReplica local, NodeCalls calls, CopyLimits limits, ActorRef<ReplicaLog.Command> log) {
@@ -131,6 +133,10 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
         }
         var chunk = (SnapshotServer.Chunk) arrived.reply().get();
         var rows = chunk.rows();
+        long left = Math.max(rows.rows().length, chunk.totalBytes() - bytes);
+        if (!limits.hasRoomFor(left)) {
+            return giveUp("the disk of this node has no room for about " + (left >> 20) + " MiB more");
+        }
         try {
             staging.write(rows);
         } catch (IllegalArgumentException damaged) {
@@ -144,6 +150,7 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
         local.copying = new LocalReplica.Copying(bytes, Math.max(bytes, chunk.totalBytes()));
         if (rows.isLast()) {
             getContext().getLog().info("Fetched a full copy of {} from {}: {} bytes", id, source, bytes);
+            isDelivered = true;
             log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.of(new Copy(staging, chunk.mark()))));
             return Behaviors.stopped();
         }
@@ -160,12 +167,20 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
         local.copying = null;
         limits.endFetch();
         calls.tell(source, SnapshotServer.NAME, new SnapshotServer.GiveUp(copy));
+        try {
+            if (!isDelivered) {
+                staging.discard();
+            }
+        } catch (StoreException failure) {
+            getContext()
+                    .getLog()
+                    .info("The part of {} that was copied stays until the next copy: {}", id, failure.getMessage());
+        }
         return this;
     }
 
     private Behavior<Command> giveUp(String reason) {
         getContext().getLog().info("Copying {} from {} was given up: {}", id, source, reason);
-        staging.discard();
         log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.empty()));
         return Behaviors.stopped();
     }

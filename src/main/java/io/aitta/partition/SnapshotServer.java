@@ -2,7 +2,6 @@ package io.aitta.partition;
 
 import io.aitta.config.CborMessage;
 import io.aitta.core.PartitionId;
-import io.aitta.core.kv.KeySpan;
 import io.aitta.proto.record.v1.ReplicaMark;
 import io.aitta.store.ReplicaStore;
 import io.aitta.store.StoreException;
@@ -60,8 +59,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         /** Where the receiver waits for the next chunk. */
         ActorRef<Reply> receiver;
 
-        Open(ReplicaStore store, long nowMillis) {
-            this.totalBytes = store.estimate(KeySpan.ALL, nowMillis).bytes();
+        Open(ReplicaStore store) {
+            this.totalBytes = store.copyBytes();
             this.snapshot = store.view();
         }
     }
@@ -122,7 +121,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         if (open.size() >= limits.copiesAtOnce()) {
             return Optional.of(limits.copiesAtOnce() + " copies are being made already (aitta.replica.copies-at-once)");
         }
-        open.put(pull.copy(), new Open(replica.store(), replicas.clock().millis()));
+        open.put(pull.copy(), new Open(replica.store()));
         return Optional.empty();
     }
 

@@ -39,11 +39,7 @@ final class StoreCopy {
         if (fetchingFrom.isPresent() && fetchingFrom.get().equals(from) || copy != null) {
             return;
         }
-        if (fetch != null) {
-            context.stop(fetch);
-            fetch = null;
-            fetchingFrom = Optional.empty();
-        }
+        callOff();
         if (limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
             fetch = context.spawnAnonymous(
@@ -54,10 +50,20 @@ final class StoreCopy {
         }
     }
 
-    /** @return the input for the core; empty if another fetch has replaced this one */
+    /** Stops the fetch, if there is one. */
+    void callOff() {
+        if (fetch != null) {
+            context.stop(fetch);
+            fetch = null;
+            fetchingFrom = Optional.empty();
+        }
+    }
+
+    /** @return the input for the core; empty if this fetch was called off */
     Optional<Input> fetched(ReplicaLog.Fetched fetched) {
         if (!fetched.by().equals(fetch)) {
-            // The newer fetch has also taken over the staging area.
+            // If a newer fetch has taken over the staging area, this does nothing.
+            fetched.copy().ifPresent(unwanted -> unwanted.staging().discard());
             return Optional.empty();
         }
         fetch = null;

@@ -38,8 +38,10 @@ public final class DiskWatch implements AutoCloseable {
     private volatile Long lookingSinceNanos;
     /** The reason why there is no space; null if there is space. */
     private volatile String withoutSpace;
-    /** Used only by the watch's thread. */
-    private DiskRoom room = DiskRoom.ENOUGH;
+    /** The free space at the last check, on the fullest disk. */
+    private volatile long freeBytes = Long.MAX_VALUE;
+
+    private volatile DiskRoom room = DiskRoom.ENOUGH;
     /**
      * Used only by the watch's thread: the time since which there is enough space again; null if there is not, or has been for
      * long.
@@ -76,6 +78,14 @@ public final class DiskWatch implements AutoCloseable {
         return store.failure()
                 .map(failure -> "the store cannot write to its disk: " + failure.getMessage())
                 .or(() -> Optional.ofNullable(withoutSpace));
+    }
+
+    /**
+     * Whether a full copy may go on that has this many bytes left. It may take half of what remains of the reserve, because it may
+     * replace more data than it brings. Never blocks.
+     */
+    public boolean hasRoomForCopy(long bytes) {
+        return room == DiskRoom.ENOUGH || bytes <= freeBytes / 2;
     }
 
     /** For how long the disk has not answered, in nanoseconds; 0 if it has. Never blocks. */
@@ -131,6 +141,7 @@ public final class DiskWatch implements AutoCloseable {
                 return "the directory " + directory + " cannot be checked: " + e;
             }
         }
+        freeBytes = least;
         isNearReserve = least / NEAR < reserveBytes;
         found(room.with(least, leastSpaceBytes, reserveBytes), fullest, least);
         return least >= leastSpaceBytes

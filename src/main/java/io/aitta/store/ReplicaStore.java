@@ -61,6 +61,9 @@ public interface ReplicaStore {
      */
     Estimate estimate(KeySpan span, long nowMillis);
 
+    /** The approximate size of a full copy in bytes. No rows are read for this, so removed ones count until they are compacted. */
+    long copyBytes();
+
     /**
      * The next time when a key may expire, by the expiry index. It may be too early. Empty if no key will expire. Cheap, except
      * for the first call after an opening, a full copy or a removal of expired keys.

@@ -324,6 +324,20 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
+    public long copyBytes() {
+        return changing("estimate the size of a copy", () -> {
+            int generation = mark.getGeneration();
+            return Engine.between(
+                    List.of(RowKeys.generationStart(slot, generation), RowKeys.generationEnd(slot, generation)),
+                    ranges -> {
+                        long inFiles = engine.approximateFileBytes(ranges)[0];
+                        long inMemory = engine.approximateSizes(ranges)[0] - inFiles;
+                        return inMemory + Math.round(inFiles / engine.filesToRows());
+                    });
+        });
+    }
+
+    @Override
     public OptionalLong nextExpiryMillis() {
         if (expiry.isExact()) {
             return expiry.next();

@@ -137,6 +137,11 @@ public final class FakeReplicaStore implements ReplicaStore {
     }
 
     @Override
+    public long copyBytes() {
+        throw new UnsupportedOperationException("copyBytes");
+    }
+
+    @Override
     public Estimate estimate(KeySpan span, long nowMillis) {
         throw new UnsupportedOperationException();
     }

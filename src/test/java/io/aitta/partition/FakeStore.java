@@ -86,6 +86,11 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
+    public long copyBytes() {
+        throw new UnsupportedOperationException("copyBytes");
+    }
+
+    @Override
     public Estimate estimate(KeySpan span, long nowMillis) {
         throw new UnsupportedOperationException("estimate");
     }

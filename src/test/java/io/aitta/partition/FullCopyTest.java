@@ -8,6 +8,7 @@ import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Input.Change;
 import io.aitta.core.replication.LogIndex;
 import io.aitta.core.replication.Membership;
+import io.aitta.core.replication.PeerMessage;
 import io.aitta.core.replication.Term;
 import io.aitta.journal.BinlogCodec;
 import io.aitta.partition.PartitionAccess.ReadLevel;
@@ -149,6 +150,33 @@ class FullCopyTest {
         limits.endFetch();
         n2.await(
                 "it gets entries again", () -> isCopied(p) && n2.replicas.get(p).getsNewEntries());
+    }
+
+    /** The primary repeats its offer, so one may arrive while the first copy is being installed. */
+    @Test
+    void aCopyIsCalledOffWhenTheReplicaGetsEntriesAgain() {
+        var p = PARTITIONS.get(0);
+        addLearner(p);
+        n2.await("copied", () -> isCopied(p));
+        n1.write(p, "by the log", new byte[1]);
+        n2.await("it follows", () -> isCopied(p) && !n2.replicas.get(p).isCopying());
+        stopCopiesAfterTheirFirstChunk();
+        var replica = n2.replicas.get(p);
+        var status = replica.status().orElseThrow();
+        long lease = n1.wiring.replication().leaseNanos();
+        replica.decide(new Input.Receive(
+                Statuses.N1,
+                new PeerMessage.SnapshotOffer(
+                        status.term(),
+                        System.nanoTime(),
+                        lease,
+                        status.lastIndex().next(),
+                        0)));
+        n2.await("a second copy", replica::isCopying);
+
+        n1.write(p, "by the log", new byte[2]);
+        n2.await("called off", () -> !replica.isCopying());
+        n2.await("room for another copy", limits::beginFetch);
     }
 
     private ChangeAccess changesOn(LiveNode node) {

@@ -2,15 +2,23 @@ package io.aitta.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
+import io.aitta.core.kv.Batches;
+import io.aitta.core.kv.Operations;
 import io.aitta.partition.peer.NodeCalls;
 import io.aitta.partition.peer.NodeDirectory;
+import io.aitta.store.DiskWatch;
 import io.aitta.store.RocksStore;
+import io.aitta.store.SmallDisk;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -48,32 +56,69 @@ class SnapshotFetchTest {
         var questions = new AtomicInteger();
         try (var from = RocksStore.open(directory.resolve("from"), 8 << 20, 4 << 20);
                 var to = RocksStore.open(directory.resolve("to"), 8 << 20, 4 << 20)) {
-            var replicas = new LocalReplicas();
-            replicas.add(replica(from, replicas));
-            var server = KIT.spawn(SnapshotServer.create(replicas, new CopyLimits(1, 0)));
-            var calls = new NodeCalls(
-                    N1,
-                    new NodeDirectory() {
-                        @Override
-                        public boolean isReachable(NodeId node) {
-                            // The first request is refused, and the source returns while the copy waits.
-                            return questions.getAndIncrement() >= 2;
-                        }
-
-                        @Override
-                        public <T> Optional<ActorRef<T>> residentOn(NodeId node, String name, ActorSystem<?> system) {
-                            return Optional.of(server.unsafeUpcast());
-                        }
-                    },
-                    KIT.system());
-            var limits = new CopyLimits(1, 0);
-            assertThat(limits.beginFetch()).isTrue();
-            var log = KIT.<ReplicaLog.Command>createTestProbe();
-            KIT.spawn(SnapshotFetch.create(
-                    new NodeId("n2"), replica(to, new LocalReplicas()), calls, limits, log.getRef()));
-            var fetched = log.expectMessageClass(ReplicaLog.Fetched.class, Duration.ofSeconds(30));
+            // The first request is refused, and the source returns while the copy waits.
+            var fetched = fetch(from, to, new CopyLimits(1, 0), () -> questions.getAndIncrement() >= 2);
             assertThat(fetched.copy()).isPresent();
         }
+    }
+
+    /** The copy has 60 MB. The disk has 40 MiB, of which 20 are the reserve. */
+    @Test
+    void aCopyThatDoesNotFitIsGivenUpBeforeTheDiskIsFull(@TempDir Path directory) throws Exception {
+        try (var from = RocksStore.open(directory.resolve("from"), 8 << 20, 4 << 20);
+                var disk = SmallDisk.mount(directory.resolve("disk"), "40m");
+                var to = RocksStore.open(disk.path().resolve("store"), 8 << 20, 4 << 20);
+                var watch = new DiskWatch(to, List.of(disk.path()), 1 << 20, 20 << 20, room -> {})) {
+            var random = new Random(1);
+            for (int i = 1; i <= 300; i++) {
+                byte[] value = new byte[100_000];
+                random.nextBytes(value);
+                from.replica(P)
+                        .apply(
+                                i,
+                                1,
+                                Batches.encode(
+                                        1,
+                                        List.of(Operations.set(
+                                                ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null))));
+            }
+            var limits = new CopyLimits(1, 8 << 20);
+            limits.limitBy(watch::hasRoomForCopy);
+            assertThat(fetch(from, to, limits, () -> true).copy()).isEmpty();
+            to.flush();
+            assertThat(watch.trouble()).isEmpty();
+        }
+    }
+
+    /** Copies {@link #P} from one store to another, and returns when the fetch has stopped. */
+    private static ReplicaLog.Fetched fetch(
+            RocksStore from, RocksStore to, CopyLimits limits, BooleanSupplier isReachable) {
+        var replicas = new LocalReplicas();
+        replicas.add(replica(from, replicas));
+        var server = KIT.spawn(SnapshotServer.create(replicas, new CopyLimits(1, 0)));
+        var nodes = new NodeDirectory() {
+            @Override
+            public boolean isReachable(NodeId node) {
+                return isReachable.getAsBoolean();
+            }
+
+            @Override
+            public <T> Optional<ActorRef<T>> residentOn(NodeId node, String name, ActorSystem<?> system) {
+                return Optional.of(server.unsafeUpcast());
+            }
+        };
+        assertThat(limits.beginFetch()).isTrue();
+        var log = KIT.<ReplicaLog.Command>createTestProbe();
+        var fetch = KIT.spawn(SnapshotFetch.create(
+                new NodeId("n2"),
+                replica(to, new LocalReplicas()),
+                new NodeCalls(N1, nodes, KIT.system()),
+                limits,
+                log.getRef()));
+        var fetched = log.expectMessageClass(ReplicaLog.Fetched.class, Duration.ofSeconds(30));
+        log.expectTerminated(fetch);
+        KIT.stop(server);
+        return fetched;
     }
 
     private static LocalReplica replica(RocksStore store, LocalReplicas replicas) {

@@ -38,7 +38,8 @@ class SnapshotServerTest {
 
     @BeforeEach
     void open() {
-        store = RocksStore.open(directory, 8 << 20, 4 << 20);
+        // With a smaller write buffer, compactions would read blocks too.
+        store = RocksStore.open(directory, 8 << 20, 128 << 20);
         var replicas = new LocalReplicas();
         rows = store.replica(PARTITION);
         replicas.add(new LocalReplica(
@@ -71,6 +72,27 @@ class SnapshotServerTest {
         var again = (Chunk) ask(1, null);
         assertThat(again.mark()).isEqualTo(first.mark());
         assertThat(again.rows().rows()).isEqualTo(first.rows().rows());
+    }
+
+    @Test
+    void theSizeOfACopyIsKnownWithoutReadingIt() {
+        for (int i = 7; i <= 200; i++) {
+            rows.apply(
+                    i,
+                    1,
+                    Batches.encode(
+                            1,
+                            List.of(Operations.set(
+                                    ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(new byte[100_000]), null))));
+        }
+        store.flush();
+        long before = store.figures().cacheMisses();
+        var chunk = (Chunk) ask(1, null);
+        assertThat(store.figures().cacheMisses() - before)
+                .as("blocks read for a chunk of two rows")
+                .isLessThan(50);
+        // Each value is there twice, because the changes for watchers are copied too.
+        assertThat(chunk.totalBytes()).isBetween(30_000_000L, 50_000_000L);
     }
 
     @Test

@@ -55,6 +55,16 @@ class DiskWatchTest {
         }
     }
 
+    /** A node that cannot catch up would also miss the deletes that free its disk. */
+    @Test
+    void a_small_copy_may_use_the_reserve() {
+        try (var store = open(dir.resolve("store"));
+                var watch = new DiskWatch(store, List.of(dir), 0, Long.MAX_VALUE, room -> {})) {
+            await("no room for a large copy", () -> !watch.hasRoomForCopy(Long.MAX_VALUE));
+            assertThat(watch.hasRoomForCopy(1 << 20)).isTrue();
+        }
+    }
+
     /** For example, the system may not allow another thread for the listener's work. */
     @Test
     void who_listens_is_told_again_after_it_has_failed() {

@@ -25,7 +25,7 @@ import java.util.Optional;
  * </pre>
  *
  * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority of the
- * remaining ones can be reached. A new replica that should remain a learner is never promoted.
+ * remaining ones work. A new replica that should remain a learner is never promoted.
  *
  * <p>Two orchestrators may work at the same time, and orders may arrive late. So the primary's node checks each order against
  * its own topology ({@link #allows}), and declines orders for moves that have ended.
@@ -92,7 +92,8 @@ public final class MoveSteps {
     /** The next step for the new replica; empty if it has its final role. */
     private static Optional<Next> nextForNewReplica(NodeId to, Move move, PartitionReport report) {
         Membership members = report.membership();
-        if (members.isVoter(to)) {
+        boolean hasReplacedLearner = move.role() == ReplicaInfo.Role.LEARNER && !canBeCancelled(move, report);
+        if (members.isVoter(to) || hasReplacedLearner) {
             return Optional.empty();
         } else if (!members.isLearner(to)) {
             return tell(new StepOrder.AddLearner(report.partition(), report.primary(), report.term(), to));
@@ -107,7 +108,7 @@ public final class MoveSteps {
         } else if (move.role() == ReplicaInfo.Role.LEARNER) {
             return Optional.empty();
         }
-        return isMajorityReachable(members.promoted(to), report)
+        return report.hasMajorityOf(members.promoted(to))
                 ? tell(new StepOrder.Promote(report.partition(), report.primary(), report.term(), to))
                 : Optional.of(new Next.Wait("waiting for a majority"));
     }
@@ -129,19 +130,18 @@ public final class MoveSteps {
     }
 
     /**
-     * Whether the old replica may be removed now. If it has a successor, the successor must be reachable. Otherwise all remaining
-     * voters must be reachable, unless an administrator ordered the removal, or the old replica is a learner or unreachable
-     * itself.
+     * Whether the old replica may be removed now. If it has a successor, the successor must work. Otherwise all remaining voters
+     * must work, unless an administrator ordered the removal, or the old replica is a learner or does not work itself.
      */
     private static boolean mayBeRemoved(Move move, PartitionReport report) {
         if (move.to().isPresent()) {
-            return report.isReachable(move.to().get());
+            return report.isWorking(move.to().get());
         }
         return move.cause() == Move.Cause.ORDERED
                 || report.membership().isLearner(move.from().orElseThrow())
                 || report.membership().without(move.from().orElseThrow()).voters().stream()
-                        .allMatch(report::isReachable)
-                || !report.isReachable(move.from().orElseThrow());
+                        .allMatch(report::isWorking)
+                || !report.isWorking(move.from().orElseThrow());
     }
 
     /**
@@ -149,7 +149,7 @@ public final class MoveSteps {
      * majority.
      */
     private static boolean blocksMajority(NodeId from, PartitionReport report) {
-        return !report.isReachable(from) && !isMajorityReachable(report.membership(), report);
+        return !report.isWorking(from) && !report.hasMajority();
     }
 
     /**
@@ -181,13 +181,9 @@ public final class MoveSteps {
     /** Removes a member that is not the primary. */
     static Next remove(NodeId member, PartitionReport report) {
         Membership left = report.membership().without(member);
-        return isMajorityReachable(left, report)
+        return report.hasMajorityOf(left)
                 ? new Next.Tell(new StepOrder.Remove(report.partition(), report.primary(), report.term(), member))
                 : new Next.Wait("waiting for a majority");
-    }
-
-    private static boolean isMajorityReachable(Membership members, PartitionReport report) {
-        return members.voters().stream().filter(report::isReachable).count() >= members.majority();
     }
 
     private static Optional<Next> tell(StepOrder order) {

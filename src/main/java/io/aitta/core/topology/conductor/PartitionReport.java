@@ -79,4 +79,19 @@ public record PartitionReport(
         Peer peer = peers.get(member);
         return member.equals(primary) || peer != null && peer.reachable();
     }
+
+    /** Whether the member can take entries: it is the primary, or can be reached and needs no full copy. */
+    boolean isWorking(NodeId member) {
+        return member.equals(primary)
+                || isReachable(member) && !peers.get(member).copying();
+    }
+
+    /** Whether the working voters are a majority. */
+    public boolean hasMajority() {
+        return hasMajorityOf(membership);
+    }
+
+    boolean hasMajorityOf(Membership members) {
+        return members.voters().stream().filter(this::isWorking).count() >= members.majority();
+    }
 }

@@ -41,6 +41,20 @@ class MoveStepsTest {
         }
 
         @Test
+        void theMoveOfALearnerEndsOnceTheOldOneIsOutEvenIfTheNewOneIsLost() {
+            var move = move(some("n5"), some("n4"), Role.LEARNER, Cause.ORDERED);
+            assertThat(next(move, group(P, "n1", "n2", "n3").learners("n5").unreachable("n5")))
+                    .isInstanceOf(Next.End.class);
+        }
+
+        @Test
+        void aVoterStaysWhileTheOthersWouldHaveNoMajorityWithData() {
+            var ordered = move(Optional.empty(), some("n3"), Role.VOTER, Cause.ORDERED);
+            assertThat(next(REMOVE, group(P, "n1", "n2", "n3").copying("n2"))).isInstanceOf(Next.Wait.class);
+            assertThat(next(ordered, group(P, "n1", "n2", "n3").copying("n2"))).isInstanceOf(Next.Wait.class);
+        }
+
+        @Test
         void aLearnerIsPromotedWhenItHasCaughtUpAndNotBefore() {
             var learning = group(P, "n1", "n2", "n3").learners("n4");
             assertThat(next(REPLACE, learning)).isEqualTo(promote("n1", "n4"));

@@ -72,6 +72,11 @@ record LiveState(NodeAgents agents, NodeStates states) {
             return Optional.ofNullable(primaries.get(partition));
         }
 
+        /** Whether a node is up in this node's view. */
+        boolean isUp(NodeId node) {
+            return up.contains(node);
+        }
+
         /** Whether a node is up in this node's view, but has sent no report. */
         boolean isSilent(NodeId node) {
             return up.contains(node) && !nodes.containsKey(node);

@@ -9,6 +9,7 @@ import io.aitta.core.topology.PartitionInfo;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.TableInfo;
 import io.aitta.core.topology.Topology;
+import io.aitta.core.topology.conductor.PartitionReport;
 import io.aitta.core.topology.planner.Planner;
 import io.aitta.core.topology.rules.TopologyState;
 import io.aitta.gateway.Call;
@@ -16,6 +17,7 @@ import io.aitta.gateway.ErrorReason;
 import io.aitta.gateway.Problem;
 import io.aitta.gateway.TopologySource;
 import io.aitta.orchestrator.TopologyView;
+import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
@@ -323,22 +325,49 @@ record ReplicaService(
                     "accept_loss",
                     "data that only the lost replicas had will be lost; confirm it with accept_loss = true");
         }
-        if (!survivors.isEmpty()) {
-            return recover(request, survivors, call);
-        }
         PartitionInfo partition = AdminChecks.partition(view.current(), request.getTable(), request.getPartition());
         return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(reports -> {
-            NodeId best = bestSurvivor(partition, reports)
-                    .orElseThrow(() -> Problem.of(
-                            ErrorReason.NODE_NOT_UP,
-                            "none of the nodes that hold a readable replica of this partition answers"));
-            return recover(request, List.of(best), call);
+            var chosen = checkedSurvivors(survivors, partition, reports);
+            return orders.change(new Order.RecoverPartition(request.getTable(), request.getPartition(), chosen), call);
         });
     }
 
-    private CompletionStage<ChangeResponse> recover(
-            RecoverPartitionRequest request, List<NodeId> survivors, Call call) {
-        return orders.change(new Order.RecoverPartition(request.getTable(), request.getPartition(), survivors), call);
+    /**
+     * Checks a recovery against the replicas' own state, which the topology does not know. The other replicas lose their data.
+     *
+     * @param named empty: choose one
+     */
+    private static List<NodeId> checkedSurvivors(
+            List<NodeId> named, PartitionInfo partition, LiveState.Reports reports) {
+        reports.group(partition.id()).filter(PartitionReport::hasMajority).ifPresent(group -> {
+            throw Problem.of(
+                    ErrorReason.RECOVERY_NOT_NEEDED,
+                    "this partition needs no recovery: its primary on node " + group.primary()
+                            + " reaches a majority of the voters");
+        });
+        NodeId best = bestSurvivor(partition, reports)
+                .orElseThrow(() -> Problem.of(
+                        ErrorReason.NODE_NOT_UP,
+                        "none of the nodes that hold a readable replica of this partition answers"));
+        for (NodeId node : named) {
+            // The orchestrator refuses nodes that hold no replica or are not up, with its own reasons.
+            if (partition.isHeldBy(node)
+                    && reports.isUp(node)
+                    && reports.replica(partition.id(), node)
+                            .filter(ReplicaService::hasData)
+                            .isEmpty()) {
+                throw Problem.of(
+                        ErrorReason.NOT_A_REPLICA,
+                        "node " + node + " reports no readable data of this partition; node " + best
+                                + " has the newest log");
+            }
+        }
+        return named.isEmpty() ? List.of(best) : named;
+    }
+
+    /** False if the replica has failed, or still waits for its first full copy. */
+    private static boolean hasData(ReplicaReport report) {
+        return !report.failed() && (report.lastIndex() > 0 || report.role() != NodeAgents.Role.LEARNER);
     }
 
     /**
@@ -354,7 +383,7 @@ record ReplicaService(
         return partition.replicas().stream()
                 .flatMap(replica -> reports
                         .replica(partition.id(), replica.node())
-                        .filter(report -> !report.failed())
+                        .filter(ReplicaService::hasData)
                         .map(report -> Map.entry(replica, report))
                         .stream())
                 .max(byLog.thenComparingLong(one -> one.getValue().lastIndex())

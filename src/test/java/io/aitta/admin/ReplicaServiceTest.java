@@ -360,6 +360,40 @@ class ReplicaServiceTest {
     }
 
     @Test
+    void a_replica_without_data_cannot_be_the_survivor() {
+        begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
+        nodes.replica("n004", report(Role.LEARNER, 0, 0));
+        var request = RecoverPartitionRequest.newBuilder().setTable("users").setAcceptLoss(true);
+        assertThat(refusal(() -> replicas.recoverPartition(request.build(), soon()))
+                        .reason())
+                .isEqualTo("NODE_NOT_UP");
+        nodes.replica("n003", report(Role.SECONDARY, 7, 95));
+        var named = refusal(
+                () -> replicas.recoverPartition(request.addSurvivors("n004").build(), soon()));
+        assertThat(named.reason()).isEqualTo("NOT_A_REPLICA");
+        assertThat(named.getMessage()).contains("n004", "n003");
+        assertThat(ordered).isEmpty();
+    }
+
+    @Test
+    void a_partition_whose_primary_has_a_majority_is_not_recovered() {
+        begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
+        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
+        var lost = new Peer(new LogIndex(90), false, false, false);
+        var group = Membership.ofVoters(N1, N2, N3).withLearner(N4);
+        var request = RecoverPartitionRequest.newBuilder()
+                .setTable("users")
+                .setAcceptLoss(true)
+                .build();
+        group(N1, group, false, null, Map.of(N2, new Peer(new LogIndex(100), true, false, true), N3, lost, N4, lost));
+        assertThat(refusal(() -> replicas.recoverPartition(request, soon())).reason())
+                .isEqualTo("RECOVERY_NOT_NEEDED");
+        group(N1, group, false, null, Map.of(N2, lost, N3, lost, N4, lost));
+        done(replicas.recoverPartition(request, soon()));
+        assertThat(ordered).containsExactly(new Order.RecoverPartition("users", 0, List.of(N1)));
+    }
+
+    @Test
     void without_a_named_survivor_the_one_whose_log_is_ahead_goes_on() {
         // n001 was cut off as primary of term 6. Since then it has written many entries that no other replica has.
         nodes.replica("n001", report(Role.SECONDARY, 6, 120));

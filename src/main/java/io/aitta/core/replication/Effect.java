@@ -40,8 +40,8 @@ public sealed interface Effect {
         NOT_PRIMARY,
         /** Too few voters can be reached. */
         NO_QUORUM,
-        /** The group has a majority, so it must not be recovered by force. */
-        QUORUM_REACHABLE,
+        /** The order for a forced recovery was repeated. */
+        ALREADY_RECOVERED,
         /** The primary is handing over its role. Requests should wait for the new primary. */
         TRANSFERRING,
         /** Too much is uncommitted: wait for commits. */

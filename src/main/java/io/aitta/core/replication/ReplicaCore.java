@@ -779,7 +779,8 @@ public final class ReplicaCore {
 
     /**
      * Makes the survivors the whole group, with an entry in a new term in which nobody else can be primary. The election
-     * follows in the next term.
+     * follows in the next term. It does not matter whether the other nodes can be reached: the topology has given up their
+     * replicas, so they remove them.
      */
     private void recover(List<NodeId> survivors, Step step, long now) {
         var membership = durable.membership();
@@ -787,10 +788,8 @@ public final class ReplicaCore {
             step.decline(
                     Effect.Reason.NOT_A_MEMBER,
                     "the survivors " + survivors + " must be some of " + membership.all() + ", with " + self);
-        } else if (reachableVoters(membership) >= rules.quorum(membership)) {
-            step.decline(
-                    Effect.Reason.QUORUM_REACHABLE,
-                    "of the voters " + membership.voters() + " a majority can be reached from " + self);
+        } else if (Set.copyOf(survivors).equals(Set.copyOf(membership.voters()))) {
+            step.decline(Effect.Reason.ALREADY_RECOVERED, "the survivors " + survivors + " are the voters already");
         } else {
             becomeFollower(Optional.empty());
             promiseUntil = Long.MIN_VALUE;

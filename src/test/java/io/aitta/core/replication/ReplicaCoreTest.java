@@ -457,9 +457,19 @@ class ReplicaCoreTest {
     }
 
     @Test
-    void nobodyIsRecoveredByForceWhileAMajorityCanBeReachedOrWithoutBeingASurvivor() {
+    void aRecoveryGoesOnIfALostNodeIsBackAndIsNotRepeated() {
+        // The topology has given up the other replicas, so their nodes will remove them.
         var bench = Bench.follower(C);
-        assertThat(declined(bench, new Input.Recover(List.of(C)))).isEqualTo(Effect.Reason.QUORUM_REACHABLE);
+        bench.tell(new Input.Recover(List.of(C)));
+        assertThat(bench.durable.membership()).isEqualTo(Membership.ofVoters(C));
+        var term = bench.durable.term();
+        assertThat(declined(bench, new Input.Recover(List.of(C)))).isEqualTo(Effect.Reason.ALREADY_RECOVERED);
+        assertThat(bench.durable.term()).isEqualTo(term);
+    }
+
+    @Test
+    void nobodyIsRecoveredByForceWithoutBeingASurvivor() {
+        var bench = Bench.follower(C);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
         assertThat(declined(bench, new Input.Recover(List.of(B)))).isEqualTo(Effect.Reason.NOT_A_MEMBER);

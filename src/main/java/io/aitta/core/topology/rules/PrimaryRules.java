@@ -91,14 +91,14 @@ final class PrimaryRules {
                 Reason.NOT_A_REPLICA,
                 Checks.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
                         + namesOfUp(holders, now.up()));
-        // A learner that may have become a voter in a move counts as one.
+        // The learner of a move may or may not have become a voter, so the group may have lost either majority.
         var voters = new LinkedHashSet<>(partition.voters());
         Move move = topology.moves().byPartition().get(partition.id());
         if (move != null && move.role() == ReplicaInfo.Role.VOTER) {
             move.to().ifPresent(voters::add);
         }
         Checks.refuseIf(
-                MoveRules.isMajority(voters, now.up()),
+                MoveRules.isMajority(partition.voters(), now.up()) && MoveRules.isMajority(voters, now.up()),
                 Reason.RECOVERY_NOT_NEEDED,
                 Checks.name(partition.id()) + " has a majority of voters that are up ("
                         + namesOfUp(partition.voters(), now.up()) + " of " + Checks.names(partition.voters())

@@ -31,11 +31,13 @@ import io.aitta.core.topology.Refusal;
 import io.aitta.core.topology.Refusal.Reason;
 import io.aitta.core.topology.ReplicaInfo;
 import io.aitta.core.topology.ReplicaInfo.Role;
+import io.aitta.core.topology.TableOptions;
 import io.aitta.core.topology.Topology;
 import io.aitta.core.topology.TopologyCommand;
 import io.aitta.core.topology.TopologyCommand.BeginMoves;
 import io.aitta.core.topology.TopologyCommand.EndMoves;
 import io.aitta.core.topology.TopologyCommand.MoveEnd;
+import io.aitta.core.topology.TopologyCommand.Ordered;
 import io.aitta.core.topology.TopologyCommand.PreferPrimaries;
 import io.aitta.core.topology.TopologyCommand.PrimaryReport;
 import io.aitta.core.topology.TopologyCommand.RegisterNode;
@@ -46,8 +48,10 @@ import io.aitta.core.topology.TopologyEvent;
 import io.aitta.core.topology.planner.Planner;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -418,6 +422,21 @@ class MoveRulesTest {
         assertThat(reason(prefer(16, "n1"))).isEqualTo(Reason.PARTITION_NOT_FOUND);
         cluster.accept(migrate(0, "n1", "n4"));
         assertThat(cluster.refused(prefer(0, "n4")).message()).contains("learner");
+    }
+
+    @Test
+    void theLearnerOfAMoveDoesNotMakeAMajorityThatPreventsARecovery() {
+        cluster.accept(new Order.CreateTable("two", OptionalInt.of(1), OptionalInt.of(2), TableOptions.DEFAULT));
+        var voters = cluster.partition("two", 0).voters();
+        var learner = Stream.of("n1", "n2", "n3")
+                .map(NodeId::new)
+                .filter(node -> !voters.contains(node))
+                .findFirst();
+        cluster.accept(new Order.MoveReplica("two", 0, Optional.empty(), learner, false, OptionalLong.empty()));
+        cluster.accept(new Ordered(
+                new Order.RecoverPartition("two", 0, List.of(voters.get(0))),
+                cluster.upBut(voters.get(1).value())));
+        assertThat(cluster.partition("two", 0).recovering()).isTrue();
     }
 
     @Test

@@ -197,7 +197,8 @@ final class Node implements AutoCloseable {
         system.getWhenTerminated().thenRun(() -> end.complete(howEnded()));
 
         view = TopologyView.start(system, clusterFile);
-        var states = ClusterNodeStates.start(system);
+        var states = ClusterNodeStates.start(
+                system, node -> node.equals(self) ? replicas.isStalled() : nodes.isStalled(node));
         placements = new TopologyPlacements(
                 view::current, view::onDisk, directory.identity().incarnation(), clusterFile.known());
         var entities = new ReplicaEntities(system, nodes);

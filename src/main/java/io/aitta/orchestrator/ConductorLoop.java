@@ -190,7 +190,7 @@ final class ConductorLoop {
         isNews = false;
         isDeciding = true;
         begunNanos = now;
-        var up = shared.states.up();
+        var up = shared.states.working();
         reports.values().removeIf(report -> !up.contains(report.primary()));
         var shown = topology;
         var known = Map.copyOf(reports);

@@ -59,6 +59,11 @@ public interface NodeStates {
                 .collect(Collectors.toSet());
     }
 
+    /** The nodes that are up and whose disks do not hang. The replicas of the others count as away. */
+    default Set<NodeId> working() {
+        return up();
+    }
+
     /** The node on which the orchestrator runs or will run: the oldest member. */
     default Optional<NodeId> oldest() {
         return members().stream()

@@ -27,7 +27,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
@@ -47,6 +49,7 @@ class OrchestratorClusterTest {
     Path directory;
 
     private final FakeMeta meta = new FakeMeta();
+    private final Set<NodeId> stalled = ConcurrentHashMap.newKeySet();
     private final List<TestNode> nodes = new ArrayList<>();
 
     @AfterEach
@@ -88,6 +91,21 @@ class OrchestratorClusterTest {
                         PastAnswer.Found.class, past -> assertThat(((Topology) past.past()).table("users"))
                                 .isEmpty());
         await(() -> assertThat(n2.clusterFile.cachedTopology()).contains(n2.view.current()));
+    }
+
+    /** Such a move could not end, and repairs would wait behind it. */
+    @Test
+    void noReplicaIsMovedToANodeWhileItsDiskHangs() throws Exception {
+        TestNode n1 = start("n1", 1);
+        join(n1);
+        await(() -> assertThat(n1.view.current().epoch()).isEqualTo(new Epoch(1)));
+        stalled.add(new NodeId("n2"));
+        join(n1, start("n2", 1), start("n3", 1));
+        await(() -> assertThat(n1.view.current().nodes()).hasSize(3));
+        await(() -> assertThat(n1.view.current().partitionsOn(new NodeId("n3"))).isNotEmpty());
+        assertThat(n1.view.current().partitionsOn(new NodeId("n2"))).isEmpty();
+        stalled.clear();
+        await(() -> assertThat(n1.view.current().partitionsOn(new NodeId("n2"))).isNotEmpty());
     }
 
     @Test
@@ -263,7 +281,7 @@ class OrchestratorClusterTest {
     }
 
     private TestNode start(String name, int expectNodes) throws IOException {
-        var node = new TestNode(name, expectNodes, Files.createDirectories(directory.resolve(name)), meta);
+        var node = new TestNode(name, expectNodes, Files.createDirectories(directory.resolve(name)), meta, stalled);
         nodes.add(node);
         return node;
     }
@@ -278,12 +296,12 @@ class OrchestratorClusterTest {
         final OrchestratorClient client;
         private boolean isStopped;
 
-        TestNode(String name, int expectNodes, Path dataDir, FakeMeta meta) {
+        TestNode(String name, int expectNodes, Path dataDir, FakeMeta meta, Set<NodeId> stalled) {
             Config config = config(name, expectNodes);
             kit = ActorTestKit.create("OrchestratorClusterTest", config);
             clusterFile = new ClusterFile(dataDir);
             view = TopologyView.start(kit.system(), clusterFile);
-            states = ClusterNodeStates.start(kit.system());
+            states = ClusterNodeStates.start(kit.system(), stalled::contains);
             var info = NodeInfo.unregistered(new NodeId(name), "i-" + name, "127.0.0.1", 1, 2, 3, "z", 1);
             client = Orchestrator.start(
                     kit.system(),

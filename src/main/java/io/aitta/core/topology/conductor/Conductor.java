@@ -103,7 +103,7 @@ public final class Conductor {
      * Decides the next actions. Must be called after each change of the topology or of the nodes, when reports have arrived, and
      * at the requested time. If a new plan is needed, this takes up to a second for 10,000 partitions.
      *
-     * @param up nodes that can be reached now
+     * @param up nodes that can be reached now, without those whose disks hang
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
      * @param wallMillis milliseconds since 1970, to be shown to people

@@ -26,9 +26,15 @@ final class MoveDriver {
     /** The epoch in which a move was first seen in its current state. Reports from nodes with older epochs are ignored. */
     private record Seen(Move move, Epoch epoch) {}
 
+    /**
+     * A learner that has its copy but still lags.
+     *
+     * @param progressNanos when it was first seen at {@code match}
+     */
+    private record Lag(long sinceNanos, LogIndex match, long progressNanos) {}
+
     private final Map<Long, Seen> seen = new HashMap<>();
-    /** For each move, the time since which a learner has its copy but still lags. */
-    private final Map<Long, Long> laggingSince = new HashMap<>();
+    private final Map<Long, Lag> lags = new HashMap<>();
     /** The reasons for which this orchestrator has cancelled moves. */
     private final Map<Long, String> cancelReasons = new HashMap<>();
 
@@ -54,7 +60,7 @@ final class MoveDriver {
 
     private void forgetOthers(Set<Long> ids) {
         seen.keySet().retainAll(ids);
-        laggingSince.keySet().retainAll(ids);
+        lags.keySet().retainAll(ids);
         cancelReasons.keySet().retainAll(ids);
     }
 
@@ -77,7 +83,7 @@ final class MoveDriver {
                         ? last
                         : new Seen(move, now.topology().epoch()));
         PartitionReport told = now.report(move.partition());
-        PartitionReport report = isCurrent(told, partition, present) ? told : null;
+        PartitionReport report = told == null || present.epoch.isNewerThan(told.epoch()) ? null : told;
         String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
         if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
             cancelReasons.put(move.id(), reasonToCancel);
@@ -85,12 +91,6 @@ final class MoveDriver {
         } else if (report != null && !isNewlyPromoted(move, partition, report)) {
             step(move, report, now);
         }
-    }
-
-    private static boolean isCurrent(PartitionReport report, PartitionInfo partition, Seen present) {
-        return report != null
-                && !present.epoch.isNewerThan(report.epoch())
-                && !partition.term().isNewerThan(report.term());
     }
 
     /**
@@ -177,9 +177,18 @@ final class MoveDriver {
                         .filter(peer -> peer.match().isAfter(LogIndex.ZERO))
                         .isPresent();
         if (!isLagging) {
-            laggingSince.remove(move.id());
-        } else if (now.nowNanos() - laggingSince.computeIfAbsent(move.id(), id -> now.nowNanos())
-                >= settings.slowDownAfterNanos()) {
+            lags.remove(move.id());
+            return;
+        }
+        long nanos = now.nowNanos();
+        LogIndex match = report.peers().get(move.to().orElseThrow()).match();
+        Lag lag = lags.merge(
+                move.id(),
+                new Lag(nanos, match, nanos),
+                (last, next) -> last.match.equals(match) ? last : new Lag(last.sinceNanos, match, nanos));
+        // Slower writes do not help a learner that takes no entries at all.
+        if (nanos - lag.sinceNanos >= settings.slowDownAfterNanos()
+                && nanos - lag.progressNanos < settings.targetPatienceNanos()) {
             now.order(new StepOrder.SlowDown(
                     move.partition(), report.primary(), report.term(), move.to().orElseThrow()));
         }

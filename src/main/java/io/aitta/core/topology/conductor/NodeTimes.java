@@ -21,18 +21,21 @@ final class NodeTimes {
     private Set<NodeId> lost = Set.of();
     private long nowNanos;
 
-    /** @return the nodes that are back and no longer count as lost */
+    /** @return the nodes that are back, and whose replicas may have been rebuilt elsewhere */
     Set<NodeId> update(Topology topology, Set<NodeId> reachable, long now, long lostAfterNanos) {
         nowNanos = now;
         var present = new HashSet<NodeId>();
         var gone = new HashSet<NodeId>();
         var known = new HashSet<NodeId>();
+        var back = new HashSet<NodeId>();
         for (NodeInfo node : topology.nodes()) {
             NodeId id = node.id();
             known.add(id);
             boolean isUp = reachable.contains(id);
             if (isUp) {
-                awaySince.remove(id);
+                if (awaySince.remove(id) != null && (lost.contains(id) || isEmptied(node, topology))) {
+                    back.add(id);
+                }
                 upSince.putIfAbsent(id, now);
                 present.add(id);
             } else {
@@ -45,12 +48,18 @@ final class NodeTimes {
         }
         upSince.keySet().retainAll(known);
         awaySince.keySet().retainAll(known);
-        var back = new HashSet<>(lost);
-        back.retainAll(present);
+
         back.removeAll(gone);
         up = Set.copyOf(present);
         lost = Set.copyOf(gone);
         return back;
+    }
+
+    /** Whether a node takes replicas and has none. It may have been lost before this orchestrator started. */
+    private static boolean isEmptied(NodeInfo node, Topology topology) {
+        return node.weight() > 0
+                && !node.orders().draining()
+                && topology.partitionsOn(node.id()).isEmpty();
     }
 
     /** Nodes that can be reached. A node that was given up may be among them: its groups still need its vote. */

@@ -12,9 +12,14 @@ import java.util.Map;
  */
 record Situation(
         Topology topology, NodeTimes times, Map<PartitionId, PartitionReport> reports, Orders orders, long nowNanos) {
-    /** The last report on a partition; null if there is none. */
+    /** The last report on a partition; null if there is none, or if the topology knows a later primary. */
     PartitionReport report(PartitionId partition) {
-        return reports.get(partition);
+        var report = reports.get(partition);
+        boolean isOutdated = report != null
+                && topology.partition(partition)
+                        .filter(known -> known.term().isNewerThan(report.term()))
+                        .isPresent();
+        return isOutdated ? null : report;
     }
 
     void order(StepOrder order) {

@@ -261,6 +261,17 @@ class ConductorTest {
     }
 
     @Test
+    void writersAreNotSlowedDownForALearnerThatMakesNoProgress() {
+        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        report(group(id(0), "n1", "n2", "n3").learners("n4").lagging("n4"));
+        decide();
+        now += 5 * S;
+        assertThat(decide().orders()).singleElement().isInstanceOf(StepOrder.SlowDown.class);
+        now += 60 * S;
+        assertThat(decide().orders()).isEmpty();
+    }
+
+    @Test
     void aMoveWhoseTargetIsAwayForLongIsTakenBackAndSaysWhy() {
         begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4").unreachable("n4"));
@@ -428,6 +439,34 @@ class ConductorTest {
         revive("n3");
         assertThat(decide().writes())
                 .containsExactly(new Ordered(new Order.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+    }
+
+    @Test
+    void anEmptyNodeThatComesBackIsFilledAlsoIfAnEarlierOrchestratorEmptiedIt() {
+        kill("n5");
+        decide();
+        now += S;
+        revive("n5");
+        assertThat(decide().writes())
+                .containsExactly(new Ordered(new Order.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+    }
+
+    @Test
+    void aNodeThatHoldsReplicasOrTakesNoneStartsNoRebalanceAfterARestart() {
+        order("n4", NodeOrders.NONE.withWeight(0));
+        order("n5", NodeOrders.NONE.drained(Optional.empty()));
+        List.of("n3", "n4", "n5").forEach(this::kill);
+        decide();
+        now += S;
+        List.of("n3", "n4", "n5").forEach(this::revive);
+        assertThat(decide().writes()).isEmpty();
+    }
+
+    @Test
+    void aPrimaryOfAnEarlierTermIsNotBelievedThatAVoterIsMissing() {
+        partitions.set(0, partition(0, "n1", "n2", "n3", "n4").withPrimary(new Primary(TERM.next(), node("n2"))));
+        report(group(id(0), "n1", "n2", "n3"));
+        assertThat(begun(decide())).isEmpty();
     }
 
     @Test

@@ -65,6 +65,7 @@ public class Binlogs {
      */
     public CompletionStage<Long> purge(String persistenceId, long toSequence) {
         purging.add(persistenceId);
+        int purged = journal.of(persistenceId).numbers().of(persistenceId);
         return submit(persistenceId, 0, (rows, replica) -> {
                     var newest = rows.checkpoint(replica, Long.MAX_VALUE, Long.MAX_VALUE);
                     if (newest.isPresent()) {
@@ -72,7 +73,10 @@ public class Binlogs {
                     }
                     return Math.min(toSequence, rows.newest(replica) - 1);
                 })
-                .thenCompose(to -> removePieces(persistenceId, to, 0))
+
+                // While a piece waits, the replica may be dropped, and a new one may get the same persistence id.
+                .thenCompose(to -> removePieces(
+                        persistenceId, 0, (rows, replica) -> replica == purged ? rows.removeOldest(replica, to) : 0L))
                 .whenComplete((removed, failure) -> purging.remove(persistenceId));
     }
 
@@ -83,7 +87,7 @@ public class Binlogs {
      * @return how many rows were removed
      */
     public CompletionStage<Long> drop(String persistenceId) {
-        return removePieces(persistenceId, Long.MAX_VALUE, 0)
+        return removePieces(persistenceId, 0, (rows, replica) -> rows.removeOldest(replica, Long.MAX_VALUE))
                 .thenCompose(removed -> submit(persistenceId, 0, (rows, replica) -> {
                             rows.removeReplica(persistenceId, replica);
                             return removed;
@@ -95,20 +99,14 @@ public class Binlogs {
                         }));
     }
 
-    private CompletionStage<Long> removePieces(String persistenceId, long toSequence, long removedBefore) {
-        if (toSequence <= 0) {
-            return CompletableFuture.completedFuture(removedBefore);
-        }
-        Supplier<CompletionStage<Long>> piece = () -> submit(
-                persistenceId,
-                BinlogRows.BYTES_REMOVED_AT_ONCE,
-                (rows, replica) -> rows.removeOldest(replica, toSequence));
-        // If purging falls behind, its pieces queue up like writes, so that a binlog cannot grow faster than it
-        // shrinks.
+    /** Repeats a removal until it finds no more rows. */
+    private CompletionStage<Long> removePieces(String persistenceId, long removedBefore, BinlogWork<Long> removal) {
+        Supplier<CompletionStage<Long>> piece = () -> submit(persistenceId, BinlogRows.BYTES_REMOVED_AT_ONCE, removal);
+        // If purging falls behind, its pieces queue up like writes, so that it keeps up with them.
         return (purging.count(persistenceId) > 1 ? piece.get() : inTurn(piece))
                 .thenCompose(removed -> removed == 0
                         ? CompletableFuture.completedFuture(removedBefore)
-                        : removePieces(persistenceId, toSequence, removedBefore + removed));
+                        : removePieces(persistenceId, removedBefore + removed, removal));
     }
 
     /** Does work with the rows of a persistence id. If the journal has none, the result is 0. */

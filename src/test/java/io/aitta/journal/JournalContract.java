@@ -205,6 +205,34 @@ abstract class JournalContract {
         }
     }
 
+    @Test
+    void aPurgeThatStillWaitsLeavesTheNextReplicaOfThePartitionAlone() {
+        var binlogs = journal.binlogs();
+        var others = IntStream.range(0, 30).mapToObj(i -> "r" + i).toList();
+        for (int row = 1; row <= 10; row++) {
+            for (var id : others) {
+                Rig.write(journal, id, row, new byte[10]);
+            }
+            Rig.await(Rig.write(journal, "a", row, new byte[10]));
+        }
+        CompletionStage<Long> waiting;
+        CompletionStage<Void> begunAnew;
+        try (var disk = new StalledDisk(journal, "a")) {
+            others.forEach(id -> binlogs.purge(id, 5));
+            waiting = binlogs.purge("a", 5);
+            begunAnew = Rig.write(journal, "r0", 11, new byte[10])
+                    .thenCompose(written -> {
+                        // With a second purge, the removal need not wait for its turn.
+                        binlogs.purge("a", 8);
+                        return binlogs.drop("a");
+                    })
+                    .thenCompose(dropped -> Rig.write(journal, "a", 1, new byte[1]));
+        }
+        Rig.await(begunAnew);
+        Rig.await(waiting);
+        assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(1L);
+    }
+
     private CompletionStage<Void> writeAndPurge(String id, long row, long last, byte[] payload) {
         return Rig.write(journal, id, row, payload).thenCompose(written -> {
             if (row % 5 == 0) {

@@ -345,6 +345,18 @@ record ReplicaService(
                     "this partition needs no recovery: its primary on node " + group.primary()
                             + " reaches a majority of the voters");
         });
+        for (NodeId voter : partition.voters()) {
+            boolean isPrimary = reports.replica(partition.id(), voter)
+                    .filter(report -> report.role() == NodeAgents.Role.PRIMARY)
+                    .isPresent();
+            if (reports.isSilent(voter)
+                    || isPrimary && reports.group(partition.id()).isEmpty()) {
+                throw Problem.of(
+                        ErrorReason.NODE_NOT_UP,
+                        "node " + voter
+                                + " is up, but has not answered, and may have a working primary; try again, or stop that node");
+            }
+        }
         NodeId best = bestSurvivor(partition, reports)
                 .orElseThrow(() -> Problem.of(
                         ErrorReason.NODE_NOT_UP,

@@ -394,6 +394,24 @@ class ReplicaServiceTest {
     }
 
     @Test
+    void nothing_is_recovered_while_a_node_that_may_have_the_primary_does_not_answer() {
+        nodes.replica("n002", report(Role.SECONDARY, 7, 90));
+        var request = RecoverPartitionRequest.newBuilder()
+                .setTable("users")
+                .setAcceptLoss(true)
+                .build();
+        nodes.silent.add(N1);
+        assertThat(refusal(() -> replicas.recoverPartition(request, soon())))
+                .hasMessageContaining("node n001 is up, but");
+        // The node answers, but its primary does not.
+        nodes.silent.clear();
+        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
+        assertThat(refusal(() -> replicas.recoverPartition(request, soon())))
+                .hasMessageContaining("node n001 is up, but");
+        assertThat(ordered).isEmpty();
+    }
+
+    @Test
     void without_a_named_survivor_the_one_whose_log_is_ahead_goes_on() {
         // n001 was cut off as primary of term 6. Since then it has written many entries that no other replica has.
         nodes.replica("n001", report(Role.SECONDARY, 6, 120));

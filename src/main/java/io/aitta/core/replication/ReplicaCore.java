@@ -779,12 +779,15 @@ public final class ReplicaCore {
 
     /**
      * Makes the survivors the whole group, with an entry in a new term in which nobody else can be primary. The election
-     * follows in the next term. It does not matter whether the other nodes can be reached: the topology has given up their
-     * replicas, so they remove them.
+     * follows in the next term, when the lease that this replica has promised is over. It does not matter whether the other
+     * nodes can be reached: the topology has given up their replicas, so they remove them.
      */
     private void recover(List<NodeId> survivors, Step step, long now) {
         var membership = durable.membership();
-        if (!survivors.contains(self) || !membership.all().containsAll(survivors)) {
+        // The copy of a learner may be older than the entry that has added it.
+        boolean areKnown =
+                survivors.stream().allMatch(node -> node.equals(self) ? !isBlank() : membership.contains(node));
+        if (!survivors.contains(self) || !areKnown) {
             step.decline(
                     Effect.Reason.NOT_A_MEMBER,
                     "the survivors " + survivors + " must be some of " + membership.all() + ", with " + self);
@@ -792,7 +795,6 @@ public final class ReplicaCore {
             step.decline(Effect.Reason.ALREADY_RECOVERED, "the survivors " + survivors + " are the voters already");
         } else {
             becomeFollower(Optional.empty());
-            promiseUntil = Long.MIN_VALUE;
             electionAt = now;
             var term = durable.term().inNextEra(durable.log().lastTerm());
             var forced = new Command.ChangeMembership(new Membership(survivors, List.of()));

@@ -35,6 +35,8 @@ class RecoveryByForceTest {
         survivor.hear(A, append(1, 0, 0, 3));
         survivor.tell(new Input.PeerUnreachable(A));
         survivor.tell(new Input.PeerUnreachable(B));
+        // Its promise to the old primary is over.
+        survivor.pass(2_000);
         survivor.tell(new Input.Recover(List.of(C)));
         survivor.tell(new Input.WakeUp());
         assertThat(survivor.status().commitIndex()).isEqualTo(index(5));
@@ -217,6 +219,8 @@ class RecoveryByForceTest {
             leads.tell(new Input.PeerUnreachable(lost));
             more.tell(new Input.PeerUnreachable(lost));
         }
+        leads.pass(2_000);
+        more.pass(2_000);
         leads.tell(new Input.Recover(List.of(A, B)));
         leads.tell(new Input.WakeUp());
         Bench.talk(Map.of(A, leads, B, more), 100);
@@ -280,6 +284,8 @@ class RecoveryByForceTest {
             first.tell(new Input.PeerUnreachable(lost));
             second.tell(new Input.PeerUnreachable(lost));
         }
+        first.pass(2_000);
+        second.pass(2_000);
         first.tell(new Input.Recover(List.of(A, B)));
         first.tell(new Input.WakeUp());
         Bench.talk(Map.of(A, first, B, second), 100);
@@ -299,5 +305,25 @@ class RecoveryByForceTest {
         lagging.tell(new Input.SnapshotReady(index(9), Bench.term(1), Bench.ABC));
         assertThat(lagging.effects).last().isEqualTo(new Effect.DiscardSnapshot());
         assertThat(lagging.sent).isEmpty();
+    }
+
+    /** The old primary may be back, and answer strong reads by this promise until it learns of the recovery. */
+    @Test
+    void aSurvivorWaitsUntilTheLeaseThatItHasPromisedIsOver() {
+        var promised = Bench.follower(C);
+        promised.tell(new Input.Recover(List.of(C)));
+        promised.tell(new Input.WakeUp());
+        assertThat(promised.core.isServing()).isFalse();
+        promised.pass(promised.wakesIn());
+        promised.tell(new Input.WakeUp());
+        assertThat(promised.now()).isGreaterThan(Bench.LEASE_NANOS);
+        assertThat(promised.core.isServing()).isTrue();
+    }
+
+    @Test
+    void aLearnerMaySurviveEvenIfItsCopyDoesNotNameItYet() {
+        var learner = Bench.joined(D);
+        learner.tell(new Input.Recover(List.of(D)));
+        assertThat(learner.durable.membership()).isEqualTo(Membership.ofVoters(D));
     }
 }

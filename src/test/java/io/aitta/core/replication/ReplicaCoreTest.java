@@ -426,6 +426,7 @@ class ReplicaCoreTest {
         bench.hear(A, append(1, 0, 0, 3));
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
+        bench.pass(2_000);
         bench.tell(new Input.Recover(List.of(C)));
         bench.tell(new Input.WakeUp());
         assertThat(bench.status().role()).isEqualTo(Status.Role.PRIMARY);
@@ -482,6 +483,7 @@ class ReplicaCoreTest {
         var bench = Bench.follower(C);
         bench.tell(new Input.PeerUnreachable(A));
         bench.tell(new Input.PeerUnreachable(B));
+        bench.pass(2_000);
         bench.tell(new Input.Recover(List.of(C)));
         bench.tell(new Input.WakeUp());
         var before = bench.durable.term();

@@ -363,12 +363,10 @@ final class Node implements AutoCloseable {
         }
     }
 
-    /** Refuses to start if a replica has data but no binlog. It would have forgotten its votes and its newest writes. */
+    /** Refuses to start with the journal of another node, or with an empty database. No replica with data could begin. */
     private void requireBinlogs(Journal journal, RocksStore store) {
-        var missing = ReplicaHost.withoutBinlog(self, store, journal.binlogs());
-        if (!missing.isEmpty()) {
-            throw binlogsMissing(
-                    "the journal has none for " + missing.size() + " replicas with data, such as " + missing.get(0));
+        if (ReplicaHost.lacksAllBinlogs(self, store, journal.binlogs())) {
+            throw binlogsMissing("the journal has none, but the store has data");
         }
     }
 

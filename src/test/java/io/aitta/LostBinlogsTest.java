@@ -43,19 +43,11 @@ class LostBinlogsTest {
                     "aitta.journal.postgres.user",
                     "aitta");
             assertThatThrownBy(() -> start(settings))
-                    .hasMessageContainingAll(
-                            "the binlogs of this node are missing", "p@3/0", "aitta.journal.postgres.url");
+                    .hasMessageContainingAll("the binlogs of this node are missing", "aitta.journal.postgres.url");
+            // A replica that is being removed needs no binlog.
+            changeStore(ReplicaStore::leave);
+            start(settings);
         }
-    }
-
-    @Test
-    void aNodeIsRefusedIfItsJournalLacksOneBinlogUnlessThatReplicaWasBeingRemoved() throws IOException {
-        start(Map.of());
-        changeStore(LostBinlogsTest::write);
-        assertThatThrownBy(() -> start(Map.of()))
-                .hasMessageContainingAll("the binlogs of this node are missing", "p@3/0");
-        changeStore(ReplicaStore::leave);
-        start(Map.of());
     }
 
     private static void write(ReplicaStore replica) {

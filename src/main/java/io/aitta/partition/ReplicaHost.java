@@ -6,7 +6,6 @@ import io.aitta.journal.Binlogs;
 import io.aitta.store.Store;
 import java.time.Duration;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -65,18 +64,12 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 context -> Behaviors.withTimers(timers -> new ReplicaHost(context, timers, wiring, entities)));
     }
 
-    /** The partitions that have data in the store, but no binlog. Replicas that are being removed need none. */
-    public static List<PartitionId> withoutBinlog(NodeId self, Store store, Binlogs binlogs) {
-        var known = binlogs.persistenceIds();
-        return store.partitions().stream()
-                .filter(id -> {
-                    var mark = store.replica(id).mark();
-                    return mark.getAppliedIndex() > 0
-                            && !mark.getLeaving()
-                            && !known.contains(ReplicaLog.persistenceId(self, id));
-                })
-                .sorted()
-                .toList();
+    /** Whether the store has data, but the journal has no binlog of this node. Replicas that are being removed need none. */
+    public static boolean lacksAllBinlogs(NodeId self, Store store, Binlogs binlogs) {
+        return binlogs.persistenceIds().stream().noneMatch(id -> id.startsWith(ReplicaLog.persistenceIdPrefix(self)))
+                && store.partitions().stream()
+                        .map(id -> store.replica(id).mark())
+                        .anyMatch(mark -> mark.getAppliedIndex() > 0 && !mark.getLeaving());
     }
 
     private ReplicaHost(

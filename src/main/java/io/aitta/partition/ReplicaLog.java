@@ -251,6 +251,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var durable = state.durable();
         var mark = local.store().mark();
         var applied = new LogIndex(mark.getAppliedIndex());
+        if (state.sequenceNumber() == 0 && applied.isAfter(LogIndex.ZERO)) {
+            // The store would look like a full copy, and the replica would have forgotten its votes and its newest
+            // writes.
+            throw new IllegalStateException("the binlog of " + id + " is missing, but the store has applied it up to "
+                    + applied + "; remove this replica and add it again");
+        }
         if (!begin.rows().isEmpty()) {
             durable.log()
                     .fill(state.entriesOf(

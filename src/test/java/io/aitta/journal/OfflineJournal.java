@@ -87,4 +87,11 @@ public final class OfflineJournal {
             }
         }
     }
+
+    /** Removes a whole binlog. */
+    public static void drop(Path directory, String persistenceId) {
+        try (var journal = open(directory)) {
+            Rig.await(journal.binlogs().drop(persistenceId));
+        }
+    }
 }

@@ -8,6 +8,7 @@ import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Input;
 import io.aitta.core.replication.Input.Change;
+import io.aitta.journal.OfflineJournal;
 import io.aitta.partition.PartitionAccess.ReadLevel;
 import io.aitta.partition.PartitionAccess.Reason;
 import io.aitta.partition.PartitionAccess.Refusal;
@@ -193,6 +194,23 @@ class ReplicaHostTest {
         assertThat(status.lastIndex().value()).isZero();
         assertThat(n2.store.replica(Q).mark().getAppliedIndex()).isZero();
         assertThat(n2.store.replica(Q).mark().getLeaving()).isFalse();
+    }
+
+    /** It would miss the writes since its last checkpoint, and could vote twice. */
+    @Test
+    void aReplicaWithDataAndNoBinlogDoesNotBeginButCanBeRemoved() {
+        n2.write(Q, "k", new byte[] {1});
+        endN2();
+        OfflineJournal.drop(dir.resolve("n2").resolve("journal"), ReplicaLog.persistenceId(Statuses.N2, Q));
+        startN2();
+        n2.await("a replica", () -> n2.replicas.get(Q) != null);
+        var log = n2.replicas.get(Q).log;
+        n2.kit.createTestProbe().expectTerminated(log, Duration.ofSeconds(20));
+        assertThat(n2.status(Q)).isEmpty();
+
+        assignments.give(Q, Statuses.N1);
+        n2.review();
+        n2.await("removed", () -> !n2.store.partitions().contains(Q));
     }
 
     /** The store is ahead if it took over a full copy, but forcing that to disk has failed, and the log with it. */

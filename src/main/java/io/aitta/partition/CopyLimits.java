@@ -46,7 +46,7 @@ public final class CopyLimits {
         return new CopyLimits(section.integer("copies-at-once", 1, MAX_COPIES), bytesPerSecond);
     }
 
-    /** @param hasRoom whether the disk has room for a copy that has this many bytes left; must not block */
+    /** @param hasRoom whether a copy may go on that has written this many bytes; must not block */
     public void limitBy(LongPredicate hasRoom) {
         room = hasRoom;
     }

@@ -133,9 +133,8 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
         }
         var chunk = (SnapshotServer.Chunk) arrived.reply().get();
         var rows = chunk.rows();
-        long left = Math.max(rows.rows().length, chunk.totalBytes() - bytes);
-        if (!limits.hasRoomFor(left)) {
-            return giveUp("the disk of this node has no room for about " + (left >> 20) + " MiB more");
+        if (!limits.hasRoomFor(bytes + rows.rows().length)) {
+            return giveUp("the disk of this node is nearly full");
         }
         try {
             staging.write(rows);

@@ -81,11 +81,12 @@ public final class DiskWatch implements AutoCloseable {
     }
 
     /**
-     * Whether a full copy may go on that has this many bytes left. It may take half of what remains of the reserve, because it may
-     * replace more data than it brings. Never blocks.
+     * Whether a full copy may go on that has written this many bytes. It may take half of what remains of the reserve, because
+     * it may replace more data than it brings. Its estimated size cannot decide this, because it includes deleted data. Never
+     * blocks.
      */
     public boolean hasRoomForCopy(long bytes) {
-        return room == DiskRoom.ENOUGH || bytes <= freeBytes / 2;
+        return room == DiskRoom.ENOUGH || bytes <= freeBytes;
     }
 
     /** For how long the disk has not answered, in nanoseconds; 0 if it has. Never blocks. */

@@ -415,6 +415,7 @@ final class RocksReplica implements ReplicaStore {
     /** A snapshot that is being received. Its rows have the replica's next generation. Used by one thread. */
     private final class Copy implements Staging {
         private boolean isComplete;
+        private boolean hasRows;
 
         @Override
         public void write(Chunk chunk) {
@@ -422,6 +423,7 @@ final class RocksReplica implements ReplicaStore {
             // Another staging may begin at any time. It must not find rows of this one later.
             marking("write a part of a snapshot", () -> {
                 requireCurrent();
+                hasRows = true;
                 var prefix = stagedStart();
                 try (var changes = new WriteBatch()) {
                     for (SnapshotRow row : copied) {
@@ -470,7 +472,10 @@ final class RocksReplica implements ReplicaStore {
         public void discard() {
             marking("discard a snapshot", () -> {
                 if (staging == this) {
-                    removeRange(stagedStart(), stagedEnd());
+                    if (hasRows) {
+                        // No flush is needed: rows that a crash brings back are removed when the store is opened.
+                        engine.reclaim(stagedStart(), stagedEnd());
+                    }
                     staging = null;
                 }
                 return null;

@@ -58,6 +58,9 @@ final class Engine {
 
     private static final int DELETION_WINDOW = 50_000;
 
+    /** Overlapping removed ranges in memory cost every read a time that grows with the square of their number. */
+    private static final int RANGES_TO_FLUSH = 500;
+
     private static final long MANIFEST_BYTES = 16L << 20;
     private static final long INFO_LOG_BYTES = 4L << 20;
     private static final long FILES_LOOKED_AT_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -156,6 +159,7 @@ final class Engine {
                 .setWriteBufferManager(writeBuffers)
                 .setWriteBufferSize(writeBufferBytes / 2)
                 .setMaxWriteBufferNumber(3)
+                .setMemtableMaxRangeDeletions(RANGES_TO_FLUSH)
                 .setMaxBytesForLevelBase(2 * writeBufferBytes)
                 .setMaxBackgroundJobs(BACKGROUND_JOBS)
                 .setMaxSubcompactions(1)

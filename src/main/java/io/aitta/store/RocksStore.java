@@ -43,7 +43,11 @@ public final class RocksStore implements Store {
             throw new IllegalArgumentException("a store needs memory: block cache " + blockCacheBytes
                     + " bytes, write buffers " + writeBufferBytes + " bytes");
         }
-        var store = new RocksStore(Engine.open(directory, blockCacheBytes, writeBufferBytes));
+        return open(Engine.open(directory, blockCacheBytes, writeBufferBytes));
+    }
+
+    static RocksStore open(Engine engine) {
+        var store = new RocksStore(engine);
         try {
             store.engine.gate().inside("be opened", () -> {
                 store.load();
@@ -122,11 +126,20 @@ public final class RocksStore implements Store {
     }
 
     @Override
-    public synchronized void drop(PartitionId partition) {
+    public void drop(PartitionId partition) {
         var there = replicas.get(partition);
         if (there == null) {
             return;
         }
+        // The store's own lock would stop new replicas until the flush has ended.
+        synchronized (there) {
+            if (!there.isDropped()) {
+                drop(partition, there);
+            }
+        }
+    }
+
+    private void drop(PartitionId partition, RocksReplica there) {
         engine.gate().inside("drop a replica", () -> {
             try (var changes = new WriteBatch()) {
                 changes.delete(RowKeys.name(partition.toString()));

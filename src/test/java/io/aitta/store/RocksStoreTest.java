@@ -16,17 +16,20 @@ import com.google.protobuf.ByteString;
 import io.aitta.core.NodeId;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
+import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
 import io.aitta.core.replication.Membership;
 import io.aitta.proto.record.v1.GetOutcome;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
@@ -45,6 +48,42 @@ class RocksStoreTest {
 
     @TempDir
     Path directory;
+
+    /** In memory, overlapping ranges cost each later read and the flush a time that grows with the square of their number. */
+    @Test
+    void removedRangesDoNotPileUpInMemory() throws InterruptedException {
+        try (var store = RocksStore.open(directory, 8 << 20, 64 << 20)) {
+            var replica = store.replica(P);
+            for (int i = 0; i < 600; i++) {
+                Writes.apply(
+                        replica,
+                        Operations.deleteRange(
+                                new KeySpan(Writes.utf8("log:"), Writes.utf8("log:" + (1000 + i))), null));
+            }
+            Writes.await("a flush", () -> store.sizeBytes() > 0);
+        }
+    }
+
+    @Test
+    void aReplicaCanBeMadeWhileAnotherOneIsDropped() throws Exception {
+        var engine = Engine.open(directory, 8 << 20, 4 << 20);
+        var threads = Executors.newCachedThreadPool();
+        try (var store = RocksStore.open(engine)) {
+            var dropped = (RocksReplica) store.replica(P);
+            // This stands for a slow flush.
+            engine.db().pauseBackgroundWork();
+            var dropping = threads.submit(() -> store.drop(P));
+            try {
+                Writes.await("the flush begins", dropped::isDropped);
+                assertThat(threads.submit(() -> store.replica(new PartitionId("new", 1, 0))))
+                        .succeedsWithin(Duration.ofSeconds(10));
+            } finally {
+                engine.db().continueBackgroundWork();
+                dropping.get();
+                threads.shutdown();
+            }
+        }
+    }
 
     @Test
     void theStoreOfAnOlderFormatIsRefusedSinceItsKeysAreInOtherPartitions() throws RocksDBException {

@@ -4,6 +4,7 @@ import io.aitta.core.NodeId;
 import io.aitta.core.kv.Applier;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -35,6 +36,9 @@ public final class NodeClock {
     /** The maximum time to wait for the other nodes' clocks after a jump. Each node sends its time once a second. */
     private static final long PATIENCE_MILLIS = 2_000;
 
+    /** A clock that seems to have fallen back is believed after this time. Until then, its messages may only have waited. */
+    private static final long SETBACK_MILLIS = 3_000;
+
     private final LongSupplier wallMillis;
     private final LongSupplier nanos;
     /** The difference between the wall clock and the monotonic clock at the last look. */
@@ -45,7 +49,9 @@ public final class NodeClock {
     private volatile long unsureUntilMillis = Long.MIN_VALUE;
     /** The difference between each other node's wall clock and this node's monotonic clock. */
     private final Map<NodeId, Long> others = new ConcurrentHashMap<>();
-    /** The same difference for the time from before the last jump; null if there was none, or if this node is alone. */
+    /** The monotonic time since which a node's messages have been far behind its entry in {@link #others}. */
+    private final Map<NodeId, Long> behindSince = new HashMap<>();
+    /** The offset of the time from before the last jump; null if there was none, or if this node is alone. */
     private Long beforeJump;
     /** The limits that the other nodes' clocks set for this node's offset. */
     private volatile long least = Long.MIN_VALUE;
@@ -138,7 +144,13 @@ public final class NodeClock {
     /** Stores another node's time. */
     public synchronized void heard(NodeId node, long itsMillis) {
         look();
-        others.put(node, itsMillis - monotonicMillis());
+        long now = monotonicMillis();
+        long offset = itsMillis - now;
+        boolean isBehind = others.getOrDefault(node, offset) - offset > MAX_ERROR_MILLIS;
+        if (!isBehind || now - behindSince.computeIfAbsent(node, first -> now) >= SETBACK_MILLIS) {
+            behindSince.remove(node);
+            others.put(node, offset);
+        }
         unsureUntilMillis = Long.MIN_VALUE;
         allow();
     }
@@ -146,6 +158,7 @@ public final class NodeClock {
     /** Ignores the times of nodes that have left the cluster. {@code members} includes this node. */
     public synchronized void retain(Set<NodeId> members) {
         others.keySet().retainAll(members);
+        behindSince.keySet().retainAll(members);
         beforeJump = members.size() > 1 ? beforeJump : null;
         allow();
     }

@@ -54,6 +54,28 @@ class NodeClockTest {
     }
 
     @Test
+    void messagesThatWaitedWhileTheProcessWasStoppedDoNotSetTheClockBack() {
+        hearOthers();
+        now += 60_000;
+        for (long age = 59_000; age >= 0; age -= 1_000) {
+            clock.heard(N2, now - age);
+            clock.heard(N3, now - age);
+            assertThat(clock.millis()).isEqualTo(now);
+        }
+    }
+
+    @Test
+    void clocksThatWereSetBackCountAfterAFewSeconds() {
+        hearOthers();
+        for (int second = 0; second < 5; second++) {
+            now += 1_000;
+            clock.heard(N2, now - DAY);
+            clock.heard(N3, now - DAY);
+        }
+        assertThat(clock.millis()).isEqualTo(now - DAY + ERROR);
+    }
+
+    @Test
     void oneWrongClockMisleadsNobodyElse() {
         clock.heard(N2, now + DAY);
         clock.heard(N3, now);

@@ -37,8 +37,8 @@ public final class Sizes {
     /**
      * The maximum bytes that the operations of one log entry may read. The limit applies to old values, because all of
      * them are in memory at the same time. It also applies to hashes, because every replica waits while it reads them.
-     * For hashes, the last operation may exceed the limit by the same amount again. Operations beyond these limits are
-     * refused.
+     * For hashes, the last operation may exceed the limit by the same amount again. Each field also counts with twice
+     * the size of its key, which limits the rows that are written. Operations beyond these limits are refused.
      */
     public static final int ENTRY_READS = 16 << 20;
 

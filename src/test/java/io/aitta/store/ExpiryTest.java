@@ -5,10 +5,12 @@ import static io.aitta.store.Writes.rows;
 import static io.aitta.store.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.aitta.core.PartitionId;
 import io.aitta.core.kv.Batches;
 import io.aitta.core.kv.KeySpan;
 import io.aitta.core.kv.Operations;
+import io.aitta.proto.record.v1.Batch;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import java.nio.file.Path;
@@ -87,8 +89,8 @@ class ExpiryTest {
         set(1001, "for ever", 0);
         set(1000, "gone", 10);
         apply(1001, Operations.delete(utf8("gone"), null));
-        assertThat(replica.nextExpiryMillis()).hasValue(1010);
-        assertThat(remove(1011, 10)).isEqualTo(outcome(0, 3));
+        assertThat(replica.nextExpiryMillis()).hasValue(1011);
+        assertThat(remove(1011, 10)).as("only a plain set leaves its entry").isEqualTo(outcome(0, 1));
         assertThat(stored()).containsExactly("for ever", "longer");
         assertThat(replica.nextExpiryMillis()).hasValue(1501);
         assertThat(remove(1501, 10)).isEqualTo(outcome(1, 1));
@@ -127,6 +129,34 @@ class ExpiryTest {
         Writes.copy(store.replica(new PartitionId("t", 1, 1)), replica, 100);
         assertThat(replica.nextExpiryMillis()).isEmpty();
         assertThat(remove(1020, 10)).isEqualTo(outcome(0, 0));
+    }
+
+    @Test
+    void aKeyWhoseTimeToLiveIsRenewedHasOneEntryInTheIndexAndNoneWhenItIsDeleted() {
+        for (int i = 0; i < 100; i++) {
+            set(1000 + i, "renewed by set", 500);
+            apply(
+                    1000 + i,
+                    i == 0
+                            ? Writes.set("renewed by expire", "v")
+                            : Operations.expire(utf8("renewed by expire"), 500, null));
+        }
+        set(1100, "deleted", 500);
+        apply(1100, Writes.delete("deleted"));
+        assertThat(replica.nextExpiryMillis()).hasValue(1599);
+        assertThat(remove(2000, 1000)).isEqualTo(outcome(2, 2));
+    }
+
+    /** Replicas that apply such a batch before and after an upgrade must have the same index. */
+    @Test
+    void aBatchOfAnEarlierVersionLeavesItsOutdatedEntry() {
+        set(1000, "a", 10);
+        var earlier = Batch.newBuilder()
+                .setRecordVersion(3)
+                .setTimestampMillis(1000)
+                .addOperations(ByteString.copyFrom(Writes.delete("a")));
+        replica.apply(2, 1, earlier.build().toByteArray());
+        assertThat(remove(2000, 10)).isEqualTo(outcome(0, 1));
     }
 
     private void set(long atMillis, String key, long timeToLiveMillis) {

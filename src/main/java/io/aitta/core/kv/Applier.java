@@ -99,7 +99,7 @@ public final class Applier {
         long now = timeOf(decoded, timestampMillis);
         var operations = new ArrayList<Optional<Operation>>(count);
         decoded.getOperationsList().forEach(bytes -> operations.add(OperationCheck.decode(bytes)));
-        var reads = new BatchReads(reader, now, Batches.mostValueBytes(decoded));
+        var reads = new BatchReads(reader, now, decoded.getRecordVersion());
         reads.read(operations);
         var draft = new Draft(now, revision, count, reads);
         sessions.forgetUnused(draft.timestampMillis());

@@ -27,6 +27,7 @@ final class BatchReads {
     private final KvReader reader;
     private final long timestampMillis;
     private final long mostValueBytes;
+    private final boolean boundsRows;
     /** The bytes of the values are there only if an operation needs them. */
     private final Map<ByteString, StoredValue> values = new HashMap<>();
     /** The sizes in bytes of old values that operations need, but that were not kept because of the limit. */
@@ -37,11 +38,12 @@ final class BatchReads {
     private long fieldBytes;
     private long fieldBytesBefore;
 
-    /** @param mostValueBytes maximum bytes of old values that the operations may need */
-    BatchReads(KvReader reader, long timestampMillis, long mostValueBytes) {
+    /** @param recordVersion the version of the batch, which decides its limits */
+    BatchReads(KvReader reader, long timestampMillis, int recordVersion) {
         this.reader = reader;
         this.timestampMillis = timestampMillis;
-        this.mostValueBytes = mostValueBytes;
+        this.mostValueBytes = recordVersion < Batches.BOUNDS_READS ? Long.MAX_VALUE : Sizes.ENTRY_READS;
+        this.boundsRows = recordVersion >= Batches.BOUNDS_ROWS;
     }
 
     /** Reads everything that the operations need, except the fields of hashes. */
@@ -65,7 +67,7 @@ final class BatchReads {
         read(List.copyOf(others), (key, value) -> values.put(key, withoutBytes(value)));
         if (toLookAt > 0) {
             due = reader.expired(timestampMillis, (int) Math.min(toLookAt, Integer.MAX_VALUE));
-            read(due.stream().map(Expiring::key).toList(), (key, value) -> {
+            read(due.stream().map(Expiring::key).distinct().toList(), (key, value) -> {
                 // Operations must not see the content of an expired value, so its bytes are left out.
                 if (value.getExpiresAtMillis() != 0 && value.getExpiresAtMillis() <= timestampMillis) {
                     values.putIfAbsent(key, withoutBytes(value));
@@ -144,6 +146,23 @@ final class BatchReads {
         return due;
     }
 
+    /**
+     * The entry of the expiry index that a write makes outdated. If the new value never expires, the entry stays until it is due,
+     * because only some replicas read the old value for a plain set.
+     *
+     * @param written the key's value after the batch; empty if it is removed
+     */
+    Optional<Expiring> outdatedBy(ByteString key, Optional<StoredValue> written) {
+        var old = values.get(key);
+        long was = old == null ? 0 : old.getExpiresAtMillis();
+        boolean isOutdated = boundsRows
+                && was != 0
+                && written.map(StoredValue::getExpiresAtMillis)
+                        .map(now -> now != 0 && now != was)
+                        .orElse(true);
+        return isOutdated ? Optional.of(new Expiring(was, key)) : Optional.empty();
+    }
+
     /** Forgets the stored values of a span whose keys were removed. */
     void forget(KeySpan span) {
         values.keySet().removeIf(span::contains);
@@ -166,6 +185,23 @@ final class BatchReads {
                     RefusalReason.REQUEST_TOO_LARGE,
                     "the request would read more than " + Sizes.ENTRY_READS + " bytes of fields; divide it");
         }
+    }
+
+    /**
+     * Counts the key of a hash for each field that the operation is about to use, because the field's row repeats it. In a row, a
+     * key may have twice its size.
+     *
+     * @throws Refused if that is too much for one operation
+     */
+    void countFieldRows(ByteString key, long fields) throws Refused {
+        long bytes = boundsRows ? 2 * fields * key.size() : 0;
+        if (bytes > 0 && fieldBytes - fieldBytesBefore + bytes > Sizes.ENTRY_READS) {
+            throw new Refused(
+                    RefusalReason.REQUEST_TOO_LARGE,
+                    fields + " fields are too many for one request with a key of " + key.size()
+                            + " bytes; divide it, or use a shorter key");
+        }
+        fieldBytes += bytes;
     }
 
     /** @throws Refused if the operation needs a value that was not kept */

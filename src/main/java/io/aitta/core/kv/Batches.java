@@ -19,13 +19,16 @@ import java.util.List;
 public final class Batches {
     /**
      * Version 1 had only plain sets, deletes and transactions of these. Version 2 had no hashes, no moves and no whole
-     * operations in transactions. Their records keep their meaning. Every batch has version 3, even without new operations: see
-     * {@link #BOUNDS_READS}.
+     * operations in transactions. Their records keep their meaning. Every batch has the newest version, even without new
+     * operations: see {@link #BOUNDS_READS} and {@link #BOUNDS_ROWS}.
      */
-    static final int RECORD_VERSION = 3;
+    static final int RECORD_VERSION = 4;
 
     /** From this record version on, operations of any kind are refused if the batch needs too many bytes of old values. */
-    private static final int BOUNDS_READS = 3;
+    static final int BOUNDS_READS = 3;
+
+    /** From this record version on, the key of a hash counts for each field, and outdated entries leave the expiry index. */
+    static final int BOUNDS_ROWS = 4;
 
     /** The maximum bytes before each operation: its protobuf tag and its length. */
     private static final int OVERHEAD_PER_OPERATION = 1 + 5;
@@ -70,11 +73,6 @@ public final class Batches {
             throw new InvalidProtocolBufferException("a batch without a record version");
         }
         return decoded;
-    }
-
-    /** The maximum bytes of old values that the operations of a batch may need. */
-    static long mostValueBytes(Batch batch) {
-        return batch.getRecordVersion() < BOUNDS_READS ? Long.MAX_VALUE : Sizes.ENTRY_READS;
     }
 
     /**

@@ -23,7 +23,7 @@ final class Decimal {
     /** Limited, because the digits of a number are processed one by one. */
     private static final int MAX_TEXT_BYTES = 1024;
 
-    private static final Pattern DECIMAL = Pattern.compile("[+-]?([0-9]+\\.?[0-9]*|\\.[0-9]+)([eE][+-]?[0-9]{1,9})?");
+    private static final Pattern DECIMAL = Pattern.compile("[+-]?([0-9]++\\.?[0-9]*|\\.[0-9]+)([eE][+-]?[0-9]{1,9})?");
 
     private Decimal() {}
 

@@ -11,9 +11,11 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The state of a partition after the operations of a batch that have run so far. It only knows those old values that
@@ -29,7 +31,7 @@ final class Draft {
     private final Map<ByteString, HashDraft> hashes = new HashMap<>();
 
     private final List<KeySpan> removals = new ArrayList<>(0);
-    private final List<Expiring> unindexed = new ArrayList<>(0);
+    private final Set<Expiring> unindexed = new LinkedHashSet<>(0);
     private final List<Change> changes;
     /** The number of due entries in the expiry index that were checked. */
     private int looked;
@@ -297,6 +299,8 @@ final class Draft {
                 fields.put(key, new Applier.FieldWrites(replaced, hash.writes()));
             }
         });
-        return new Applier.Effects(outcomes, removals, writes, fields, unindexed, changes, timestampMillis, revision);
+        writes.forEach((key, value) -> reads.outdatedBy(key, value).ifPresent(unindexed::add));
+        return new Applier.Effects(
+                outcomes, removals, writes, fields, List.copyOf(unindexed), changes, timestampMillis, revision);
     }
 }

@@ -187,6 +187,7 @@ final class KeyWrites {
     HashSetOutcome setFields(HashSetOperation set) throws Refused {
         var current = draft.current(set.getKey());
         long had = fieldsOf(current);
+        draft.reads().countFieldRows(set.getKey(), set.getFieldsCount());
         var old = draft.fields(set.getKey());
         var changed = new LinkedHashMap<ByteString, HashField>();
         long added = 0;
@@ -211,6 +212,7 @@ final class KeyWrites {
     HashDeleteOutcome deleteFields(HashDeleteOperation delete) throws Refused {
         var current = draft.current(delete.getKey());
         long had = fieldsOf(current);
+        draft.reads().countFieldRows(delete.getKey(), delete.getFieldsCount());
         var old = draft.fields(delete.getKey());
         var removed = new ArrayList<HashField>();
         for (ByteString name : new LinkedHashSet<>(delete.getFieldsList())) {
@@ -257,6 +259,7 @@ final class KeyWrites {
             draft.put(to, value.getValue(), value.getExpiresAtMillis());
             return;
         }
+        draft.reads().countFieldRows(key.size() > to.size() ? key : to, value.getFields());
         var fields = allFields(key);
         if (draft.current(to).isPresent()) {
             draft.remove(to);

@@ -58,7 +58,9 @@ final class OperationKeys {
     }
 
     private static boolean readsItsKey(SetOperation set) {
-        return set.hasCondition() || set.getReturnPrevious() || set.getKeepTimeToLive();
+        // A new expiry time replaces the old one in the expiry index.
+        boolean expires = set.getTimeToLiveMillis() != 0 || set.getExpiresAtMillis() != 0;
+        return expires || set.hasCondition() || set.getReturnPrevious() || set.getKeepTimeToLive();
     }
 
     /**

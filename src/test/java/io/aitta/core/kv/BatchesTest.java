@@ -46,7 +46,7 @@ class BatchesTest {
                         Operations.set(KEY, ByteString.copyFromUtf8("v"), 60_000, stamp),
                         Operations.delete(KEY, null)));
         assertThat(HexFormat.of().formatHex(batch))
-                .isEqualTo("0803" + "10e807"
+                .isEqualTo("0804" + "10e807"
                         + "1a1a" + "0a0a" + "0a016b" + "120176" + "18e0d403" + "7a0c" + "0a0163" + "1007" + "1805"
                         + "20ac02" + "2802"
                         + "1a05" + "1203" + "0a016b");
@@ -165,10 +165,10 @@ class BatchesTest {
 
     @Test
     void aBatchOfANewerReleaseStopsTheNode() {
-        var newer = Batch.newBuilder().setRecordVersion(4).build().toByteArray();
+        var newer = Batch.newBuilder().setRecordVersion(5).build().toByteArray();
         assertThatThrownBy(() -> Batches.decode(newer))
                 .isInstanceOf(IllegalStateException.class)
-                .hasMessageContaining("record version 4 needs a newer release");
+                .hasMessageContaining("record version 5 needs a newer release");
     }
 
     @Test

@@ -6,7 +6,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.core.Sizes;
 import io.aitta.proto.record.v1.Batch;
 import io.aitta.proto.record.v1.ExpireOperation;
+import io.aitta.proto.record.v1.HashDeleteOperation;
 import io.aitta.proto.record.v1.HashField;
+import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.KeyMoveOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -62,6 +64,38 @@ class EntryReadsTest {
             batch.addOperations(ByteString.copyFrom(Operations.encode(expire(i), null)));
         }
         assertThat(apply(batch.build().toByteArray())).hasSize(2 * FITTING).allMatch(Outcome::hasExpire);
+    }
+
+    /** The row of each field repeats the key, so a small operation could write more than 100 MB. */
+    @Test
+    void theKeyCountsForEachField() throws Exception {
+        var longKey = ByteString.copyFrom(new byte[1024]);
+        var set = HashSetOperation.newBuilder().setKey(longKey);
+        var delete = HashDeleteOperation.newBuilder().setKey(longKey);
+        var state = new MemoryState();
+        for (int i = 0; i < 10_000; i++) {
+            set.addFields(HashField.newBuilder()
+                    .setName(ByteString.copyFromUtf8("f" + i))
+                    .setValue(ByteString.EMPTY));
+            delete.addFields(ByteString.copyFromUtf8("f" + i));
+        }
+        var ofLongKey = Operations.encode(Operation.newBuilder().setHashSet(set), null);
+        var copy = KeyMoveOperation.newBuilder().setKey(HASH).setTo(longKey).setKeep(true);
+        var outcomes = state.apply(
+                1,
+                ofLongKey,
+                Operations.encode(Operation.newBuilder().setHashDelete(delete), null),
+                Operations.encode(Operation.newBuilder().setHashSet(set.setKey(HASH)), null),
+                Operations.encode(Operation.newBuilder().setMove(copy), null));
+        assertThat(outcomes)
+                .extracting(outcome -> outcome.getRefused().getReason())
+                .containsExactly("REQUEST_TOO_LARGE", "REQUEST_TOO_LARGE", "", "REQUEST_TOO_LARGE");
+
+        var earlier = Batch.newBuilder().setRecordVersion(3).addOperations(ByteString.copyFrom(ofLongKey));
+        assertThat(Applier.apply(earlier.build().toByteArray(), 0, 0, new SessionTable(Map.of(), 0), state)
+                        .fields())
+                .as("a batch from before this limit")
+                .containsOnlyKeys(longKey);
     }
 
     @Test

@@ -34,7 +34,6 @@ public final class MemoryState implements KvReader {
     final Map<ByteString, StoredSession> sessionRows = new HashMap<>();
     private static final Comparator<ByteString> FIELD_ORDER = ByteString.unsignedLexicographicalComparator();
 
-    /** An entry is removed only when the removal of expired keys has looked at it, as in a store. */
     final TreeSet<KvReader.Expiring> expiryIndex = new TreeSet<>(EARLIEST_FIRST);
 
     /** The changes of the last batch. */

@@ -51,6 +51,9 @@ final class ReferenceModel {
     long revision;
     private final List<KvReader.Expiring> expiryIndex = new ArrayList<>();
     private final Set<ByteString> writtenInBatch = new HashSet<>();
+    /** The values before the batch, without those whose range it has removed. */
+    private Map<ByteString, StoredValue> beforeBatch;
+
     private final Map<SessionStamp, Outcome> answered = new HashMap<>();
 
     static final class RefusedByModel extends Exception {
@@ -64,6 +67,7 @@ final class ReferenceModel {
     /** Applies a batch and returns the outcomes. Refusals have a reason, but no message. */
     List<Outcome> apply(long timestampMillis, List<byte[]> batch) {
         now = Math.max(now, timestampMillis);
+        beforeBatch = new HashMap<>(cells);
         var outcomes = new ArrayList<Outcome>();
         for (byte[] bytes : batch) {
             try {
@@ -72,6 +76,13 @@ final class ReferenceModel {
                 throw new AssertionError(e);
             }
         }
+        beforeBatch.forEach((key, old) -> {
+            var cell = cells.get(key);
+            if (cell == null
+                    || cell.getExpiresAtMillis() != 0 && cell.getExpiresAtMillis() != old.getExpiresAtMillis()) {
+                expiryIndex.remove(new KvReader.Expiring(old.getExpiresAtMillis(), key));
+            }
+        });
         for (ByteString key : writtenInBatch) {
             var cell = cells.get(key);
             if (cell != null && cell.getExpiresAtMillis() != 0) {
@@ -185,6 +196,7 @@ final class ReferenceModel {
                 if (!span.isEmpty()) {
                     cells.keySet().removeIf(span::contains);
                     hashes.keySet().removeIf(span::contains);
+                    beforeBatch.keySet().removeIf(span::contains);
                     outcome.getDeleteRangeBuilder().setVersion(next);
                     revision = next;
                 }

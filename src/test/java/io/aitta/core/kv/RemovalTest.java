@@ -86,7 +86,7 @@ class RemovalTest {
         state.apply(1001, Operations.delete(bytes("gone"), null), deleteRange("ranged", "s"));
         var outcome = removeExpired(1050, 10).getRemoveExpired();
         assertThat(outcome.getRemoved()).isZero();
-        assertThat(outcome.getLookedAt()).isEqualTo(4);
+        assertThat(outcome.getLookedAt()).as("the entries of never and ranged").isEqualTo(2);
         assertThat(state.values).containsOnlyKeys(bytes("later"), bytes("never"));
         assertThat(state.changes).isEmpty();
         assertThat(state.expiryIndex).containsExactly(new KvReader.Expiring(1101, bytes("later")));

@@ -1,6 +1,7 @@
 package io.aitta.partition;
 
 import io.aitta.config.Settings;
+import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
@@ -16,12 +17,17 @@ public final class CopyLimits {
 
     static final int MAX_COPIES = 16;
 
+    /** Lets a full disk recover from a copy that was given up, which its primary offers again at once. */
+    static final Duration PAUSE_WITHOUT_ROOM = Duration.ofSeconds(30);
+
     private final int copiesAtOnce;
     final Pace sending;
     final Pace fetching;
     private final Pace comparing;
     private final Semaphore fetches;
     private volatile LongPredicate room = bytes -> true;
+    /** Null if there has always been room. */
+    private volatile Long pausedUntilNanos;
 
     /**
      * @param copiesAtOnce maximum number, at least 1
@@ -46,13 +52,30 @@ public final class CopyLimits {
         return new CopyLimits(section.integer("copies-at-once", 1, MAX_COPIES), bytesPerSecond);
     }
 
-    /** @param hasRoom whether a copy may go on that has written this many bytes; must not block */
+    /** @param hasRoom whether copies may use this many bytes of the disk; must not block */
     public void limitBy(LongPredicate hasRoom) {
         room = hasRoom;
     }
 
-    boolean hasRoomFor(long bytes) {
-        return room.test(bytes);
+    /**
+     * Whether the disk has room for a fetch to go on. It has if the copy is small so far, or nearly complete. The estimate alone cannot
+     * decide this, because it includes deleted data. If there is no room, no fetch begins for {@link #PAUSE_WITHOUT_ROOM}.
+     *
+     * @param total the estimated size of the copy in bytes
+     */
+    boolean mayGoOn(long fetched, long total, long nowNanos) {
+        long bytes = Math.min(fetched, 2 * Math.abs(total - fetched));
+        boolean hasRoom = room.test(bytes * (copiesAtOnce - fetches.availablePermits()));
+        if (!hasRoom) {
+            pausedUntilNanos = nowNanos + PAUSE_WITHOUT_ROOM.toNanos();
+        }
+        return hasRoom;
+    }
+
+    /** Whether no fetch should begin, because one has found no room a short while ago. */
+    boolean isPaused(long nowNanos) {
+        Long until = pausedUntilNanos;
+        return until != null && nowNanos - until < 0;
     }
 
     /** Limits the bandwidth of comparisons of replicas. */

@@ -133,7 +133,7 @@ final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
         }
         var chunk = (SnapshotServer.Chunk) arrived.reply().get();
         var rows = chunk.rows();
-        if (!limits.hasRoomFor(bytes + rows.rows().length)) {
+        if (!limits.mayGoOn(bytes + rows.rows().length, chunk.totalBytes(), local.nowNanos())) {
             return giveUp("the disk of this node is nearly full");
         }
         try {

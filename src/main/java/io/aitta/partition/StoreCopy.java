@@ -33,14 +33,14 @@ final class StoreCopy {
 
     /**
      * Starts to fetch a copy. Does nothing if one from this node is being fetched, if one is complete, or if the node has too
-     * many fetches. The primary will offer it again.
+     * many fetches or no room. The primary will offer it again.
      */
     void fetch(NodeId from) {
         if (fetchingFrom.isPresent() && fetchingFrom.get().equals(from) || copy != null) {
             return;
         }
         callOff();
-        if (limits.beginFetch()) {
+        if (!limits.isPaused(local.nowNanos()) && limits.beginFetch()) {
             fetchingFrom = Optional.of(from);
             fetch = context.spawnAnonymous(
                     SnapshotFetch.create(from, local, calls, limits, context.getSelf()),

@@ -81,9 +81,8 @@ public final class DiskWatch implements AutoCloseable {
     }
 
     /**
-     * Whether a full copy may go on that has written this many bytes. It may take half of what remains of the reserve, because
-     * it may replace more data than it brings. Its estimated size cannot decide this, because it includes deleted data. Never
-     * blocks.
+     * Whether full copies may use this many bytes. They may use a part of the reserve, because they may replace more data than they
+     * bring. Never blocks.
      */
     public boolean hasRoomForCopy(long bytes) {
         return room == DiskRoom.ENOUGH || bytes <= freeBytes;

@@ -275,8 +275,8 @@ final class Engine {
     }
 
     /**
-     * Frees the space of a key range that is not used again. The removal of the range must have been flushed. This removes
-     * files from the disk immediately, and without the flush a crash could bring back the other rows of the range.
+     * Frees the space of a key range whose rows are not needed any more. This removes files from the disk immediately. Unless the
+     * removal of the range was flushed before, a crash can bring back some of its rows.
      */
     void reclaim(byte[] from, byte[] to) throws RocksDBException {
         db.deleteFilesInRanges(db.getDefaultColumnFamily(), List.of(from, to), false);

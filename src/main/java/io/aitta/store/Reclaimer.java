@@ -46,7 +46,7 @@ public final class Reclaimer {
         thread.allowCoreThreadTimeOut(true);
     }
 
-    /** Frees the space of the keys from {@code from} to {@code to}, excluded. They were removed and are not used again. */
+    /** Frees the space of the keys from {@code from} to {@code to}, excluded. They were removed. */
     public synchronized void reclaim(byte[] from, byte[] to) {
         waiting.add(new KeyRange(from, to));
         if (waiting.size() == 1 && !stopped) {

@@ -66,7 +66,7 @@ public interface ReplicaStore {
 
     /**
      * The next time when a key may expire, by the expiry index. It may be too early. Empty if no key will expire. Cheap, except
-     * for the first call after an opening, a full copy or a removal of expired keys.
+     * for the first call after an opening, a full copy, or the removal or renewal of a key that expires.
      */
     OptionalLong nextExpiryMillis();
 

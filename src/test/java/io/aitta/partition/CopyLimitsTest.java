@@ -31,6 +31,28 @@ class CopyLimitsTest {
     }
 
     @Test
+    void onAFullDiskOnlySmallAndNearlyCompleteCopiesGoOn() {
+        var limits = new CopyLimits(4, 0);
+        limits.limitBy(bytes -> bytes <= 100 * MIB);
+        limits.beginFetch();
+        assertThat(limits.mayGoOn(60 * MIB, 1000 * MIB, 0)).as("small so far").isTrue();
+        assertThat(limits.mayGoOn(960 * MIB, 1000 * MIB, 0))
+                .as("nearly complete")
+                .isTrue();
+        assertThat(limits.isPaused(0)).isFalse();
+        assertThat(limits.mayGoOn(500 * MIB, 1000 * MIB, 0)).isFalse();
+        assertThat(limits.mayGoOn(1100 * MIB, 1000 * MIB, 0))
+                .as("far larger than estimated")
+                .isFalse();
+        limits.beginFetch();
+        assertThat(limits.mayGoOn(60 * MIB, 1000 * MIB, 0))
+                .as("two copies share the room")
+                .isFalse();
+        assertThat(limits.isPaused(29 * SECOND)).isTrue();
+        assertThat(limits.isPaused(30 * SECOND)).isFalse();
+    }
+
+    @Test
     void withoutALimitNobodyWaits() {
         var limits = new CopyLimits(4, 0);
         assertThat(limits.sending.nanosBefore(MIB, 0)).isZero();

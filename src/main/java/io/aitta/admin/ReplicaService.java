@@ -327,18 +327,14 @@ record ReplicaService(
         }
         PartitionInfo partition = AdminChecks.partition(view.current(), request.getTable(), request.getPartition());
         return live.ofGroups(List.of(partition), call.deadlineNanos()).thenCompose(reports -> {
+            requireNoWorkingPrimary(partition, reports);
             var chosen = checkedSurvivors(survivors, partition, reports);
             return orders.change(new Order.RecoverPartition(request.getTable(), request.getPartition(), chosen), call);
         });
     }
 
-    /**
-     * Checks a recovery against the replicas' own state, which the topology does not know. The other replicas lose their data.
-     *
-     * @param named empty: choose one
-     */
-    private static List<NodeId> checkedSurvivors(
-            List<NodeId> named, PartitionInfo partition, LiveState.Reports reports) {
+    /** Checks a recovery against the replicas' own state, which the topology does not know. */
+    private static void requireNoWorkingPrimary(PartitionInfo partition, LiveState.Reports reports) {
         reports.group(partition.id()).filter(PartitionReport::hasMajority).ifPresent(group -> {
             throw Problem.of(
                     ErrorReason.RECOVERY_NOT_NEEDED,
@@ -353,10 +349,19 @@ record ReplicaService(
                     || isPrimary && reports.group(partition.id()).isEmpty()) {
                 throw Problem.of(
                         ErrorReason.NODE_NOT_UP,
-                        "node " + voter
-                                + " is up, but has not answered, and may have a working primary; try again, or stop that node");
+                        "node " + voter + " is up, but has not answered, and may have a working primary;"
+                                + " try again, or stop that node");
             }
         }
+    }
+
+    /**
+     * Checks that the survivors have data, because the other replicas lose theirs.
+     *
+     * @param named empty: choose one
+     */
+    private static List<NodeId> checkedSurvivors(
+            List<NodeId> named, PartitionInfo partition, LiveState.Reports reports) {
         NodeId best = bestSurvivor(partition, reports)
                 .orElseThrow(() -> Problem.of(
                         ErrorReason.NODE_NOT_UP,

@@ -73,7 +73,6 @@ public class Binlogs {
                     }
                     return Math.min(toSequence, rows.newest(replica) - 1);
                 })
-
                 // While a piece waits, the replica may be dropped, and a new one may get the same persistence id.
                 .thenCompose(to -> removePieces(
                         persistenceId, 0, (rows, replica) -> replica == purged ? rows.removeOldest(replica, to) : 0L))

@@ -60,7 +60,6 @@ final class H2Database extends SqlDatabase {
     public synchronized BinlogRows openForWriting() throws SQLException {
         lockDirectory();
         openings++;
-
         try {
             FilePath file = filePath(NAME);
             if (!file.exists()) {

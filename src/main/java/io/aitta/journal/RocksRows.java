@@ -33,7 +33,6 @@ final class RocksRows implements BinlogRows {
     private static final byte[] VERSION = {'v'};
     private static final byte[] NEXT_REPLICA = {'n'};
     private static final byte REPLICA = 'r';
-
     private static final byte CHECKPOINT = 'c';
     private static final byte EVENT = 'e';
 

@@ -58,8 +58,8 @@ public final class CopyLimits {
     }
 
     /**
-     * Whether the disk has room for a fetch to go on. It has if the copy is small so far, or nearly complete. The estimate alone cannot
-     * decide this, because it includes deleted data. If there is no room, no fetch begins for {@link #PAUSE_WITHOUT_ROOM}.
+     * Whether the disk has room for a fetch to go on. It has if the copy is small so far, or nearly complete. The estimate
+     * alone cannot decide this, because it includes deleted data. If there is no room, no fetch begins for a while.
      *
      * @param total the estimated size of the copy in bytes
      */

@@ -252,8 +252,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var mark = local.store().mark();
         var applied = new LogIndex(mark.getAppliedIndex());
         if (state.sequenceNumber() == 0 && applied.isAfter(LogIndex.ZERO)) {
-            // The store would look like a full copy, and the replica would have forgotten its votes and its newest
-            // writes.
+            // Without its votes and its newest writes, the replica would take the store for a full copy.
             throw new IllegalStateException("the binlog of " + id + " is missing, but the store has applied it up to "
                     + applied + "; remove this replica and add it again");
         }

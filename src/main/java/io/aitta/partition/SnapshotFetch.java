@@ -21,8 +21,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Copies the store of one replica from another node into a staging area, chunk by chunk. Lost or damaged chunks are requested
  * again. When it ends, it sends the result to the log and stops. If it does not get a complete copy, it removes the
- * copied data. The caller must have called {@link CopyLimits#beginFetch}; this actor calls
- * {@code endFetch}.
+ * copied data. The caller must have called {@link CopyLimits#beginFetch}; this actor calls {@code endFetch}.
  */
 final class SnapshotFetch extends AbstractBehavior<SnapshotFetch.Command> {
     /** The timeout for a chunk. It is longer than the source may delay a chunk because of its bandwidth. */

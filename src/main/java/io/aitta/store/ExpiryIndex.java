@@ -13,8 +13,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The rows that store when each key expires, and the position of the first one. Due entries are removed from the front. Without the
- * remembered position, every search would have to skip all removed rows that are not compacted yet.
+ * The rows that store when each key expires, and the position of the first one. Due entries are removed from the front.
+ * Without the remembered position, every search would have to skip all removed rows that are not compacted yet.
  *
  * <p>Used by one thread at a time, except {@link #isExact} and {@link #next}.
  */

@@ -62,15 +62,15 @@ class SnapshotFetchTest {
         }
     }
 
-    /** The copy has 60 MB. The disk has 40 MiB, of which 20 are the reserve. */
+    /** The copy has 140 MB. The disk has 100 MiB, of which 80 are the reserve. */
     @Test
     void aCopyThatDoesNotFitIsGivenUpBeforeTheDiskIsFull(@TempDir Path directory) throws Exception {
         try (var from = RocksStore.open(directory.resolve("from"), 8 << 20, 4 << 20);
-                var disk = SmallDisk.mount(directory.resolve("disk"), "40m");
+                var disk = SmallDisk.mount(directory.resolve("disk"), "100m");
                 var to = RocksStore.open(disk.path().resolve("store"), 8 << 20, 4 << 20);
-                var watch = new DiskWatch(to, List.of(disk.path()), 1 << 20, 20 << 20, room -> {})) {
+                var watch = new DiskWatch(to, List.of(disk.path()), 1 << 20, 80 << 20, room -> {})) {
             var random = new Random(1);
-            for (int i = 1; i <= 300; i++) {
+            for (int i = 1; i <= 700; i++) {
                 byte[] value = new byte[100_000];
                 random.nextBytes(value);
                 from.replica(P)
@@ -82,7 +82,7 @@ class SnapshotFetchTest {
                                         List.of(Operations.set(
                                                 ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null))));
             }
-            var limits = new CopyLimits(1, 8 << 20);
+            var limits = new CopyLimits(1, 16 << 20);
             limits.limitBy(watch::hasRoomForCopy);
             assertThat(fetch(from, to, limits, () -> true).copy()).isEmpty();
             to.flush();

@@ -45,7 +45,6 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     static final int MAX_UNDER_WAY = 64;
 
     private static final int MAX_KEPT = 1_024;
-
     private static final int BYTES_AT_ONCE = 1 << 20;
     private static final Duration MARKER_LIMIT = Duration.ofSeconds(60);
     private static final Duration KEPT = Duration.ofMinutes(5);

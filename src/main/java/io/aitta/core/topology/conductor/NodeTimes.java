@@ -48,7 +48,6 @@ final class NodeTimes {
         }
         upSince.keySet().retainAll(known);
         awaySince.keySet().retainAll(known);
-
         back.removeAll(gone);
         up = Set.copyOf(present);
         lost = Set.copyOf(gone);

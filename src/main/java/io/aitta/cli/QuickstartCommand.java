@@ -22,6 +22,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -83,11 +85,14 @@ final class QuickstartCommand extends CliCommand {
         Path data = dataDirectory();
         List<NodePlan> plans = NodePlan.of(nodes, basePort, data);
         var archive = ClassArchive.ofThisProgram();
-        Runnable afterwards = () -> {
+        Consumer<Set<NodePlan>> afterwards = killed -> {
             if (dataDir == null) {
                 LocalCluster.remove(data);
             }
-            archive.ifPresent(ClassArchive::finish);
+            // Half an archive would count as finished, and no later start would get a whole one.
+            if (!killed.contains(plans.get(0))) {
+                archive.ifPresent(ClassArchive::finish);
+            }
         };
         long begin = System.nanoTime();
         try (var cluster = new LocalCluster(plans, afterwards)) {

@@ -1,5 +1,6 @@
 package io.aitta.cli.node;
 
+import com.google.common.collect.Maps;
 import io.aitta.cli.command.CommandFailed;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.client.Endpoint;
@@ -23,7 +24,9 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
@@ -33,6 +36,9 @@ import java.util.stream.Collectors;
  */
 public final class LocalCluster implements AutoCloseable {
     private static final Duration STOP_LIMIT = Duration.ofSeconds(20);
+    /** The exit status after SIGKILL. */
+    private static final int KILLED = 128 + 9;
+
     private static final int LOG_TAIL_LINES = 20;
     /**
      * Makes a node ignore Ctrl-C, which a terminal sends to all of its processes. A Java VM goes on ignoring a
@@ -44,11 +50,11 @@ public final class LocalCluster implements AutoCloseable {
     private final List<NodePlan> plans;
     private final Map<NodePlan, Process> processes = new LinkedHashMap<>();
     private final Thread hook = new Thread(this::stop, "aitta-quickstart-stop");
-    private final Runnable afterwards;
+    private final Consumer<Set<NodePlan>> afterwards;
     private boolean stopped;
 
-    /** @param afterwards runs once, after all nodes have stopped */
-    public LocalCluster(List<NodePlan> plans, Runnable afterwards) {
+    /** @param afterwards runs once, after all nodes have stopped, with the nodes that were killed */
+    public LocalCluster(List<NodePlan> plans, Consumer<Set<NodePlan>> afterwards) {
         this.plans = plans;
         this.afterwards = afterwards;
         Runtime.getRuntime().addShutdownHook(hook);
@@ -191,7 +197,8 @@ public final class LocalCluster implements AutoCloseable {
                 ended(process);
             }
         }
-        afterwards.run();
+        afterwards.accept(Maps.filterValues(processes, process -> process.isAlive() || process.exitValue() == KILLED)
+                .keySet());
     }
 
     private static boolean ended(Process process) {

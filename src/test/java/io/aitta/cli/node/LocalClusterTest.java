@@ -31,7 +31,7 @@ class LocalClusterTest {
     @Test
     void nodesAreReadyWhenTheySayThatTheyServeAndNoneIsLeftAtTheEnd() throws Exception {
         List<NodePlan> plans = plans(2);
-        try (var cluster = new LocalCluster(plans, ended::incrementAndGet)) {
+        try (var cluster = new LocalCluster(plans, killed -> ended.incrementAndGet())) {
             cluster.start(node -> fakeNode("serves"));
             cluster.awaitReady(LIMIT);
             assertThat(alive(plans)).hasSize(2);
@@ -48,11 +48,26 @@ class LocalClusterTest {
                 .contains("--seeds, " + seeds);
     }
 
+    /** The first node writes the archive of classes when it ends, which must not be used if it was killed meanwhile. */
+    @Test
+    void theNodesThatWereKilledAreNamedAtTheEnd() throws Exception {
+        List<NodePlan> plans = plans(2);
+        var killed = new ArrayList<NodePlan>();
+        try (var cluster = new LocalCluster(plans, killed::addAll)) {
+            cluster.start(node -> fakeNode("serves"));
+            cluster.awaitReady(LIMIT);
+            var first = alive(plans).get(0);
+            first.destroyForcibly();
+            first.onExit().get();
+        }
+        assertThat(killed).containsExactly(plans.get(0));
+    }
+
     @Test
     void whenANodeStopsItsLogIsShownAndTheOthersAreStopped() throws Exception {
         List<NodePlan> plans = plans(2);
         assertThatThrownBy(() -> {
-                    try (var cluster = new LocalCluster(plans, ended::incrementAndGet)) {
+                    try (var cluster = new LocalCluster(plans, killed -> ended.incrementAndGet())) {
                         cluster.start(node -> fakeNode("fails"));
                         cluster.awaitReady(LIMIT);
                     }
@@ -66,7 +81,7 @@ class LocalClusterTest {
     @Test
     void aNodeThatDoesNotGetReadyInTimeIsNamed() {
         List<NodePlan> plans = plans(1);
-        try (var cluster = new LocalCluster(plans, ended::incrementAndGet)) {
+        try (var cluster = new LocalCluster(plans, killed -> ended.incrementAndGet())) {
             cluster.start(node -> fakeNode("starts"));
             assertThatThrownBy(() -> cluster.awaitReady(Duration.ofSeconds(2)))
                     .hasMessageStartingWith("node n1 is not ready after 2 s; its log (");

@@ -81,11 +81,11 @@ public final class DiskWatch implements AutoCloseable {
     }
 
     /**
-     * Whether full copies may use this many bytes. They may use a part of the reserve, because they may replace more data than they
-     * bring. Never blocks.
+     * Whether full copies may use this many bytes. They may use a part of the reserve, because they may replace more data than
+     * they bring. Most of it must stay free for compactions. Never blocks.
      */
     public boolean hasRoomForCopy(long bytes) {
-        return room == DiskRoom.ENOUGH || bytes <= freeBytes;
+        return room == DiskRoom.ENOUGH || bytes <= freeBytes / 4;
     }
 
     /** For how long the disk has not answered, in nanoseconds; 0 if it has. Never blocks. */

@@ -164,15 +164,13 @@ class FullCopyTest {
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
         long lease = n1.wiring.replication().leaseNanos();
-        replica.decide(new Input.Receive(
-                Statuses.N1,
-                new PeerMessage.SnapshotOffer(
-                        status.term(),
-                        System.nanoTime(),
-                        lease,
-                        status.lastIndex().next(),
-                        0)));
-        n2.await("a second copy", replica::isCopying);
+        var offer = new PeerMessage.SnapshotOffer(
+                status.term(), System.nanoTime(), lease, status.lastIndex().next(), 0);
+        // The offer is repeated, because the only turn for a copy may not be free yet.
+        n2.await("a second copy", () -> {
+            replica.decide(new Input.Receive(Statuses.N1, offer));
+            return replica.isCopying();
+        });
 
         n1.write(p, "by the log", new byte[2]);
         n2.await("called off", () -> !replica.isCopying());

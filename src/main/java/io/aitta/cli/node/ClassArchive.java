@@ -53,7 +53,10 @@ public final class ClassArchive {
 
     private boolean isThere() {
         try {
-            return Files.exists(file) && Files.getLastModifiedTime(file).compareTo(Files.getLastModifiedTime(jar)) >= 0;
+            // A Java VM that gives up writing may leave an empty file.
+            return Files.exists(file)
+                    && Files.size(file) > 0
+                    && Files.getLastModifiedTime(file).compareTo(Files.getLastModifiedTime(jar)) >= 0;
         } catch (IOException goneMeanwhile) {
             return false;
         }

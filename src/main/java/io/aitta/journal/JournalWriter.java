@@ -38,7 +38,6 @@ final class JournalWriter implements AutoCloseable {
     private final ReplicaNumbers numbers;
     private final JournalMetrics metrics;
     private final Queue<Task<?>> queue = new ConcurrentLinkedQueue<>();
-
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
     private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
@@ -300,7 +299,6 @@ final class JournalWriter implements AutoCloseable {
 
     private void failedToOpen(Exception e) {
         whyClosed = e;
-
         reopenAt = System.nanoTime() + settings.reopenDelay().toNanos();
         untidy = false;
     }

@@ -93,7 +93,7 @@ class OrchestratorClusterTest {
         await(() -> assertThat(n2.clusterFile.cachedTopology()).contains(n2.view.current()));
     }
 
-    /** Such a move could not end, and repairs would wait behind it. */
+    /** A move to a node whose disk hangs cannot end, and repairs would wait behind that move. */
     @Test
     void noReplicaIsMovedToANodeWhileItsDiskHangs() throws Exception {
         TestNode n1 = start("n1", 1);

@@ -196,7 +196,7 @@ class ReplicaHostTest {
         assertThat(n2.store.replica(Q).mark().getLeaving()).isFalse();
     }
 
-    /** It would miss the writes since its last checkpoint, and could vote twice. */
+    /** A replica without its binlog would miss the writes since its last checkpoint, and could vote twice. */
     @Test
     void aReplicaWithDataAndNoBinlogDoesNotBeginButCanBeRemoved() {
         n2.write(Q, "k", new byte[] {1});

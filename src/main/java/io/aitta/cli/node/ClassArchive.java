@@ -53,7 +53,7 @@ public final class ClassArchive {
 
     private boolean isThere() {
         try {
-            // A Java VM that gives up writing may leave an empty file.
+            // An empty archive is of no use, so it is written again.
             return Files.exists(file)
                     && Files.size(file) > 0
                     && Files.getLastModifiedTime(file).compareTo(Files.getLastModifiedTime(jar)) >= 0;

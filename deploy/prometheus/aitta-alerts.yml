@@ -74,9 +74,9 @@ groups:
           summary: "The journal of node {{ $labels.instance }} failed"
           description: "The node acknowledges no writes until its journal works again. Check its disk and its log."
 
-      - alert: AittaForcesAreSlow
+      - alert: AittaSlowFsync
         expr: >-
-          histogram_quantile(0.99, sum by (instance, le) (rate(aitta_journal_force_duration_seconds_bucket[5m]))) > 0.25
+          histogram_quantile(0.99, sum by (instance, le) (rate(aitta_journal_fsync_duration_seconds_bucket[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:

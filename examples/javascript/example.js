@@ -82,8 +82,8 @@ for (let first = 1; first <= 1000; first += 100) {
 }
 pipeline.end();
 let done = 0;
-for await (const { answers } of pipeline) {
-  for (const { id, error } of answers) {
+for await (const { results } of pipeline) {
+  for (const { id, error } of results) {
     if (error) console.log(`request ${id}: ${error.reason} (${error.message})`);
     else done += 1;
   }

@@ -174,7 +174,7 @@ function withStates(partition, known) {
 function loadsByNode() {
   const loads = new Map();
   for (const status of feeds.info.data?.nodes ?? []) {
-    if (status.answered) {
+    if (status.responded) {
       loads.set(status.node, {
         reads: number(status.traffic?.reads_per_second),
         writes: number(status.traffic?.writes_per_second),

@@ -30,10 +30,10 @@ export function flagOf(replica, partition, nodes) {
   if (partition.state === 'PARTITION_STATE_NO_PRIMARY') {
     return ['bad', 'its partition has no primary'];
   }
-  if (state?.putBack) {
+  if (state?.restored) {
     return ['bad', 'its disk was restored to an earlier state: it has no vote until it has installed a snapshot'];
   }
-  if (state?.copying) {
+  if (state?.receiving_snapshot) {
     return ['busy', 'is receiving a snapshot'];
   }
   if (partition.state === 'PARTITION_STATE_STUCK') {

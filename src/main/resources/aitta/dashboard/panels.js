@@ -98,7 +98,7 @@ export function showMigrations(data) {
   const running = all.filter((one) => !OVER.has(one.phase));
   const ended = all.filter((one) => OVER.has(one.phase)).sort((a, b) => number(b.ended_millis) - number(a.ended_millis));
   const planned = data.planned === undefined ? '' : `, ${count(data.planned)} planned`;
-  text(byId('migrations-summary'), `${running.length} under way${planned}${data.balancing_paused ? ', balancing is paused' : ''}`);
+  text(byId('migrations-summary'), `${running.length} in progress${planned}${data.balancing_paused ? ', balancing is paused' : ''}`);
   follow(byId('migrations-list'), running, (one) => one.id, newMigration, updateMigration);
   byId('migrations-ended').hidden = ended.length === 0;
   text(byId('migrations-ended').firstElementChild, `${plural(ended.length, 'migration')} finished`);
@@ -127,11 +127,11 @@ function updateMigration(element, one) {
   progress.hidden = OVER.has(one.phase);
   percent.hidden = OVER.has(one.phase);
   text(percent, `${done} %`);
-  const copied = number(one.copy_bytes) > 0 ? `${bytes(one.copied_bytes)} of ${bytes(one.copy_bytes)} copied` : null;
+  const copied = number(one.snapshot_bytes) > 0 ? `${bytes(one.received_bytes)} of ${bytes(one.snapshot_bytes)} copied` : null;
   const lag = number(one.lag) > 0 ? `lacks ${plural(number(one.lag), 'entry', 'entries')}` : null;
   const time = OVER.has(one.phase)
-    ? `finished ${clock(one.ended_millis)}, took ${span(number(one.ended_millis) - number(one.begun_millis))}`
-    : `begun ${clock(one.begun_millis)}`;
+    ? `finished ${clock(one.ended_millis)}, took ${span(number(one.ended_millis) - number(one.started_millis))}`
+    : `begun ${clock(one.started_millis)}`;
   text(how, [`#${one.id}`, words(one.cause), one.learner ? 'learner' : null, copied, lag, time, one.message].filter(Boolean).join(' · '));
 }
 

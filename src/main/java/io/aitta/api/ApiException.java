@@ -9,7 +9,7 @@ import com.google.rpc.RetryInfo;
 import com.google.rpc.Status;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
-import io.aitta.proto.record.v1.RefusedOutcome;
+import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.KeyError;
 import java.util.HashMap;
@@ -103,7 +103,7 @@ public final class ApiException extends RuntimeException {
      * Returns the error for an operation that the replicas rejected when they applied it. The status is the same as if
      * this node had rejected it.
      */
-    public static ApiException rejectedByReplica(RefusedOutcome rejected) {
+    public static ApiException rejectedByReplica(RejectedOutcome rejected) {
         Map<String, String> metadata = rejected.getSessionsFromMillis() == 0
                 ? Map.of()
                 : Map.of("sessions_from_millis", Long.toString(rejected.getSessionsFromMillis()));
@@ -119,7 +119,7 @@ public final class ApiException extends RuntimeException {
 
     /** Returns the error for a request that needs a value, while the key holds a hash. */
     public static ApiException wrongType() {
-        return rejectedByReplica(RefusedOutcome.newBuilder()
+        return rejectedByReplica(RejectedOutcome.newBuilder()
                 .setReason("WRONG_TYPE")
                 .setMessage("the key holds a hash, which only Redis clients can read")
                 .build());
@@ -255,6 +255,6 @@ public final class ApiException extends RuntimeException {
         }
         return retryMillis > 0 || code == Code.DEADLINE_EXCEEDED
                 ? KeyError.Kind.KIND_UNAVAILABLE
-                : KeyError.Kind.KIND_REFUSED;
+                : KeyError.Kind.KIND_REJECTED;
     }
 }

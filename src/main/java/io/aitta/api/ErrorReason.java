@@ -83,7 +83,7 @@ public enum ErrorReason {
     NOT_A_REPLICA(Code.FAILED_PRECONDITION),
     ALREADY_A_REPLICA(Code.ALREADY_EXISTS),
     MOVE_NOT_FOUND(Code.NOT_FOUND),
-    MOVE_UNDER_WAY(Code.FAILED_PRECONDITION),
+    MOVE_IN_PROGRESS(Code.FAILED_PRECONDITION),
     MOVE_NOT_CANCELLABLE(Code.FAILED_PRECONDITION),
     /** The topology has changed since the epoch that the request named. */
     STALE_EPOCH(Code.ABORTED),

@@ -9,7 +9,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 
 /**
- * The reason why a call did not succeed. After {@link Refused} and {@link Unavailable} nothing has changed. After
+ * The reason why a call did not succeed. After {@link Rejected} and {@link Unavailable} nothing has changed. After
  * {@link OutcomeUnknown} the change may have been made, or may still be made. The client throws these exceptions; the
  * constructors are public so that tests of other code can throw them too.
  */
@@ -55,14 +55,14 @@ public abstract sealed class AittaException extends RuntimeException {
      * The outcome is then unknown, unless the earlier attempt must have failed in the same way.
      */
     public final AittaException afterLostTry() {
-        return this instanceof OutcomeUnknown || this instanceof Refused rejected && rejected.isForGood()
+        return this instanceof OutcomeUnknown || this instanceof Rejected rejected && rejected.isForGood()
                 ? this
                 : new OutcomeUnknown(
                         "an earlier attempt got no response, and the last one failed: " + getMessage(), this);
     }
 
     /** Nothing has changed. A retry alone does not help, unless the kind is {@link Kind#EXHAUSTED}. */
-    public static final class Refused extends AittaException {
+    public static final class Rejected extends AittaException {
         private static final long serialVersionUID = 1L;
 
         /** The reason for a rejection. It says what must change before the call can succeed. */
@@ -85,7 +85,7 @@ public abstract sealed class AittaException extends RuntimeException {
          * @param metadata see {@link #metadata}
          * @param cause null: there is none
          */
-        public Refused(
+        public Rejected(
                 Kind kind,
                 String reason,
                 String message,
@@ -98,7 +98,7 @@ public abstract sealed class AittaException extends RuntimeException {
         }
 
         /** A rejection after which a retry does not help. */
-        public Refused(Kind kind, String reason, String message) {
+        public Rejected(Kind kind, String reason, String message) {
             this(kind, reason, message, null, Map.of(), null);
         }
 

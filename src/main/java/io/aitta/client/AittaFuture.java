@@ -1,7 +1,7 @@
 package io.aitta.client;
 
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
@@ -24,7 +24,7 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     /** A call whose arguments are wrong: nothing was sent. */
     static <T> AittaFuture<T> rejected(String reason, String message) {
         var future = new AittaFuture<T>();
-        future.completeExceptionally(new Refused(Refused.Kind.BAD_INPUT, reason, message));
+        future.completeExceptionally(new Rejected(Rejected.Kind.BAD_INPUT, reason, message));
         return future;
     }
 

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param expiresAt when the key expires, by the servers' clocks, with {@link Kind#SET} and {@link Kind#EXPIRY_CHANGED};
  *     empty: never
  * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty: the range has no end
- * @param orderedAt the time of the change, by the clock of the partition's primary
+ * @param timestamp the time of the change, by the clock of the partition's primary
  * @param partition the partition of the key, from 0
  * @param index the log index of the change in its partition
  */
@@ -25,7 +25,7 @@ public record Change(
         long version,
         Optional<Instant> expiresAt,
         ByteString to,
-        Instant orderedAt,
+        Instant timestamp,
         int partition,
         long index) {
     public enum Kind {

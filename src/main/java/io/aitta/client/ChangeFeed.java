@@ -33,7 +33,7 @@ import java.util.function.Consumer;
  * <p>Take changes with {@link #next}, {@link #take} or {@link #poll}, one caller at a time, or let {@link #forEach}
  * push them. A feed that fails delivers the changes it has, and then fails every call with the same
  * {@link AittaException}: TABLE_NOT_FOUND if the table was dropped; TOKEN_EXPIRED if the changes after its token are no
- * longer kept (see {@link AittaException.Refused#oldestToken}). Thread-safe.
+ * longer kept (see {@link AittaException.Rejected#oldestToken}). Thread-safe.
  */
 public final class ChangeFeed implements AutoCloseable {
     /** The maximum number of responses that are read ahead. */

@@ -44,7 +44,7 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     Optional<AittaException> absorb(MultiGetResponse reply, boolean doubted) {
         if (reply.getReadsCount() != wanted.length) {
             throw new Unavailable(
-                    "BAD_ANSWER", reply.getReadsCount() + " results for a request for " + wanted.length + " keys");
+                    "BAD_RESPONSE", reply.getReadsCount() + " results for a request for " + wanted.length + " keys");
         }
         for (int i = 0; i < wanted.length; i++) {
             outcomes[wanted[i]] = Results.outcome(reply.getReads(i));

@@ -3,7 +3,7 @@ package io.aitta.client;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.grpc.ClientCall;
@@ -14,16 +14,16 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The content of one partition as of one log index, in pieces of about 256 KiB: see
- * {@code aitta.v1.Backup.ReadPartition}. All pieces come from one node. If the stream breaks before its end, read the
+ * The content of one partition as of one log index, in records of about 256 KiB: see
+ * {@code aitta.v1.Backup.ReadPartition}. All records come from one node. If the stream breaks before its end, read the
  * partition again; the client then avoids a node that did not respond. Not thread-safe.
  */
 public final class PartitionStream implements AutoCloseable {
-    /** The maximum number of pieces that are read ahead. */
+    /** The maximum number of records that are read ahead. */
     private static final int WINDOW = 4;
 
-    /** A piece or the end of the stream. The other one is null. */
-    private record Arrival(BackupPiece piece, AittaException end) {}
+    /** A record or the end of the stream. The other one is null. */
+    private record Arrival(BackupRecord record, AittaException end) {}
 
     private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
     private final Router router;
@@ -40,11 +40,11 @@ public final class PartitionStream implements AutoCloseable {
                 node,
                 BackupGrpc.getReadPartitionMethod(),
                 request.build(),
-                new Transport.StreamObserver<BackupPiece>() {
+                new Transport.StreamObserver<BackupRecord>() {
                     @Override
-                    public void next(BackupPiece piece) {
+                    public void next(BackupRecord record) {
                         router.stats().responded(node);
-                        arrivals.add(new Arrival(piece, null));
+                        arrivals.add(new Arrival(record, null));
                     }
 
                     @Override
@@ -56,13 +56,13 @@ public final class PartitionStream implements AutoCloseable {
     }
 
     /**
-     * Waits for the next piece. The last one has the end.
+     * Waits for the next record. The last one has the end.
      *
      * @param timeout the longest time to wait for the node
      * @return empty after the end
      * @throws AittaException if the stream broke before its end; {@link Unavailable} after an interrupt
      */
-    public Optional<BackupPiece> next(Duration timeout) {
+    public Optional<BackupRecord> next(Duration timeout) {
         if (ended) {
             return Optional.empty();
         }
@@ -78,18 +78,18 @@ public final class PartitionStream implements AutoCloseable {
             throw new Unavailable("DEADLINE_EXCEEDED", node + " sent nothing for " + timeout.toMillis() + " ms");
         }
         if (arrival.end() != null) {
-            if (!(arrival.end() instanceof AittaException.Refused)) {
+            if (!(arrival.end() instanceof AittaException.Rejected)) {
                 router.stats().failed(node);
             }
             // Later calls fail in the same way.
             arrivals.add(arrival);
             throw arrival.end();
         }
-        ended = arrival.piece().hasEnd();
+        ended = arrival.record().hasEnd();
         if (!ended) {
             stream.request(1);
         }
-        return Optional.of(arrival.piece());
+        return Optional.of(arrival.record());
     }
 
     /** Idempotent. */

@@ -2,7 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
@@ -340,7 +340,7 @@ final class RetryingInvoker {
                 router.stats().failed(node);
             }
             doubted |= error instanceof OutcomeUnknown;
-            if (!(error instanceof Refused)) {
+            if (!(error instanceof Rejected)) {
                 refresh(tried);
             }
             retry(error);

@@ -2,7 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.Session;
 import java.security.SecureRandom;
 import java.util.Set;
@@ -68,7 +68,7 @@ final class Sessions {
         boolean isOver(AittaException error) {
             // If some partitions have done their part of a write, another one's rejection is only the cause.
             Throwable rejection = error instanceof OutcomeUnknown ? error.getCause() : error;
-            if (rejection instanceof Refused rejected && REJECTED.contains(rejected.reason())) {
+            if (rejection instanceof Rejected rejected && REJECTED.contains(rejected.reason())) {
                 replace(session, rejected.sessionsFromMillis());
                 return true;
             }

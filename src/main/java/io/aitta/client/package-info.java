@@ -71,7 +71,7 @@
  * <pre>{@code
  * try {
  *     table.set("a", "1").await();
- * } catch (AittaException.Refused rejected) {
+ * } catch (AittaException.Rejected rejected) {
  *     System.err.println("rejected: " + rejected.getMessage());
  * } catch (AittaException.Unavailable unavailable) {
  *     System.err.println("not now, nothing was written: " + unavailable.getMessage());

@@ -131,7 +131,7 @@ public final class Evaluator {
         }
         var outcome = apply(operation);
         var bytes = outcome.toByteArray();
-        if (!outcome.hasRefused()) {
+        if (!outcome.hasRejected()) {
             sessions.remember(operation.getSession(), keysChecksum, bytes, writeSet.timestampMillis());
         }
         return bytes;

@@ -2,7 +2,7 @@ package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.RefusedOutcome;
+import io.aitta.proto.record.v1.RejectedOutcome;
 
 /**
  * Why an operation was not applied. The names are part of the API. A rejection changes nothing, so it is never
@@ -46,10 +46,10 @@ public enum RejectionReason {
     SESSION_REUSED;
 
     Outcome outcome(String message) {
-        return outcome(RefusedOutcome.newBuilder().setMessage(message));
+        return outcome(RejectedOutcome.newBuilder().setMessage(message));
     }
 
-    Outcome outcome(RefusedOutcome.Builder details) {
-        return Outcome.newBuilder().setRefused(details.setReason(name())).build();
+    Outcome outcome(RejectedOutcome.Builder details) {
+        return Outcome.newBuilder().setRejected(details.setReason(name())).build();
     }
 }

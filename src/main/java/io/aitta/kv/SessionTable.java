@@ -3,7 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.RefusedOutcome;
+import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.RememberedOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.StoredSession;
@@ -239,7 +239,7 @@ public final class SessionTable {
 
     /** Names the current time and not just the floor, so that other partitions accept the client's next session too. */
     private Optional<Outcome> rejectSession(RejectionReason reason, String message, long timestampMillis) {
-        return Optional.of(reason.outcome(RefusedOutcome.newBuilder()
+        return Optional.of(reason.outcome(RejectedOutcome.newBuilder()
                 .setMessage(message)
                 .setSessionsFromMillis(Math.max(floorMillis, timestampMillis))));
     }

@@ -326,7 +326,7 @@ final class Node implements AutoCloseable {
         var disk = opened(new DiskMonitor(
                 storage.store(),
                 storage.directories(),
-                healthSettings.leastSpaceBytes(),
+                healthSettings.minFreeBytes(),
                 healthSettings.reserveBytes(),
                 space -> {
                     context.transport().report(space);

@@ -122,9 +122,9 @@ final class NodeMeters {
                 one -> one.slowedFor().isPresent());
         count(
                 replicas,
-                "aitta.full.copies.under.way",
+                "aitta.snapshots.in.progress",
                 "Snapshots that replicas of this node are fetching",
-                LocalReplica::isCopying);
+                LocalReplica::isReceivingSnapshot);
     }
 
     private static Predicate<LocalReplica> is(Predicate<Status> wanted) {
@@ -187,9 +187,9 @@ final class NodeMeters {
                 all -> all.current().getTablesList().stream()
                         .mapToDouble(Table::getUnderReplicated)
                         .sum());
-        gauge("aitta.migrations.under.way", "Moves of replicas in progress in the cluster", view, one -> one.current()
+        gauge("aitta.migrations.in.progress", "Moves of replicas in progress in the cluster", view, one -> one.current()
                 .moves()
-                .underWay()
+                .inProgress()
                 .size());
         gauge(
                 "aitta.orchestrator.here",

@@ -48,7 +48,7 @@ public sealed interface Effect {
         /** Too much is uncommitted: wait for commits. */
         WINDOW_FULL,
         /** An earlier change of membership is not committed yet, or no entry of this term is. */
-        CHANGE_UNDER_WAY,
+        CHANGE_IN_PROGRESS,
         NOT_A_MEMBER,
         ALREADY_A_MEMBER,
         NOT_CAUGHT_UP,

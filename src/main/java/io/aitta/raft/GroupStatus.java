@@ -14,10 +14,10 @@ public record GroupStatus(boolean settled, Map<NodeId, Peer> peers) {
     /**
      * @param match the index up to which its log agrees with the primary's
      * @param reachable whether the primary's failure detector considers it reachable
-     * @param copying it needs a snapshot of the store
+     * @param needsSnapshot it needs a snapshot of the store
      * @param caughtUp it has responded, and lacks so few entries that it may be promoted
      */
-    public record Peer(LogIndex match, boolean reachable, boolean copying, boolean caughtUp) {}
+    public record Peer(LogIndex match, boolean reachable, boolean needsSnapshot, boolean caughtUp) {}
 
     public GroupStatus {
         peers = Map.copyOf(peers);

@@ -82,7 +82,7 @@ final class PrimaryRole {
         var node = change.node();
         if (!raft.rules.changeMayBegin(log.membershipIndex(), termStart, raft.commit())) {
             ready.decline(
-                    Effect.Reason.CHANGE_UNDER_WAY, "the membership at " + log.membershipIndex() + " is not committed");
+                    Effect.Reason.CHANGE_IN_PROGRESS, "the membership at " + log.membershipIndex() + " is not committed");
         } else if (change instanceof Input.Change.AddLearner && old.contains(node)) {
             ready.decline(Effect.Reason.ALREADY_A_MEMBER, node + " belongs to the group already");
         } else if (change instanceof Input.Change.Promote && !old.isLearner(node)) {
@@ -139,10 +139,10 @@ final class PrimaryRole {
         for (var node : raft.state.membership().all()) {
             if (!node.equals(raft.self)) {
                 var peer = peers.get(node);
-                boolean copying = peer != null && peer.mode == Progress.Mode.SNAPSHOT;
+                boolean needsSnapshot = peer != null && peer.mode == Progress.Mode.SNAPSHOT;
                 boolean reachable = !raft.unreachable.contains(node);
                 members.put(
-                        node, new GroupStatus.Peer(matchOf(node), reachable, copying, reachable && isCaughtUp(node)));
+                        node, new GroupStatus.Peer(matchOf(node), reachable, needsSnapshot, reachable && isCaughtUp(node)));
             }
         }
         return new GroupStatus(raft.rules.changeMayBegin(log.membershipIndex(), termStart, raft.commit()), members);

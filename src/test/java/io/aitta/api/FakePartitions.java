@@ -116,8 +116,8 @@ public final class FakePartitions implements PartitionAccess {
     }
 
     @Override
-    public void giveUp(PartitionId partition, String snapshot) {
-        scans.giveUp(snapshot);
+    public void release(PartitionId partition, String snapshot) {
+        scans.release(snapshot);
     }
 
     @Override

@@ -81,7 +81,7 @@ public final class FakeScans {
         copies.clear();
     }
 
-    public synchronized void giveUp(String snapshot) {
+    public synchronized void release(String snapshot) {
         snapshots.remove(snapshot);
         copies.remove(snapshot);
     }
@@ -134,7 +134,7 @@ public final class FakeScans {
                 bytes += key.size() + page.get(page.size() - 1).value().bytes().length;
             }
         }
-        giveUp(snapshot);
+        release(snapshot);
         return new ScanReply.Page(new ReplicaStore.Page(page, null), "", 7, term, 1_000);
     }
 

@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static io.aitta.api.Requests.get;
 import static io.aitta.api.Requests.set;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -145,7 +145,7 @@ class RequestLogTest {
                                 .setId(1)
                                 .setSet(set("k", VALUE))
                                 .build())
-                        .getAnswers(0)
+                        .getResults(0)
                         .hasError())
                 .isTrue();
         assertThat(problems()).hasSizeGreaterThanOrEqualTo(4);
@@ -184,7 +184,7 @@ class RequestLogTest {
         rejectWrites();
         var error = pipelined(
                         PipelineCall.newBuilder().setId(9).setSet(set("k", "v")).build())
-                .getAnswers(0)
+                .getResults(0)
                 .getError();
         assertThat(problems()).hasSize(1);
         assertThat(problems().get(0).getFormattedMessage())

@@ -44,7 +44,7 @@ class ProtoStyleTest {
 
     /**
      * The API that clients may rely on. To include additions: {@code mvn test -Pslow -Dtest=ProtoStyleTest
-     * -Daitta.api.accept=true}.
+     * -Daitta.api.accept=true}. A deliberate break, allowed only before the first release, needs the file deleted first.
      */
     private static final Path PROMISED = Path.of("src", "test", "resources", "promised-api.binpb");
 
@@ -63,6 +63,9 @@ class ProtoStyleTest {
         var all = FileDescriptorSet.newBuilder();
         files.values().forEach(file -> all.addFile(file.toProto()));
         current = Files.write(dir.resolve("api.binpb"), all.build().toByteArray());
+        if (Boolean.getBoolean("aitta.api.accept") && Files.notExists(PROMISED)) {
+            Files.copy(current, PROMISED);
+        }
     }
 
     @Test

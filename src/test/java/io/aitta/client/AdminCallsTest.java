@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.google.protobuf.Message;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.AdminGrpc;
@@ -124,7 +124,7 @@ class AdminCallsTest extends SingleNodeFixture {
         var request = GetTopologyRequest.newBuilder().setEpoch(epoch() + 99).build();
         assertThatThrownBy(() -> client.admin().getTopology(request))
                 .isInstanceOfSatisfying(
-                        Refused.class, rejected -> assertThat(rejected.reason()).isEqualTo("EPOCH_NOT_FOUND"));
+                        Rejected.class, rejected -> assertThat(rejected.reason()).isEqualTo("EPOCH_NOT_FOUND"));
     }
 
     @Test

@@ -8,7 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.Eventually;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.client.transport.GrpcProxy.Received;
@@ -144,9 +144,9 @@ class AittaClientTest extends SingleNodeFixture {
     void aRejectionHasItsReasonAndIsNotRetried() {
         var missing = client.table("nosuch");
         var rejection =
-                catchThrowableOfType(Refused.class, () -> missing.get(utf8("a")).await());
+                catchThrowableOfType(Rejected.class, () -> missing.get(utf8("a")).await());
         assertThat(rejection.reason()).isEqualTo("TABLE_NOT_FOUND");
-        assertThat(rejection.kind()).isEqualTo(Refused.Kind.NOT_FOUND);
+        assertThat(rejection.kind()).isEqualTo(Rejected.Kind.NOT_FOUND);
         assertThat(rejection).hasMessageContaining("no table 'nosuch'");
         assertThat(proxy.received()).hasSize(1);
     }
@@ -154,15 +154,15 @@ class AittaClientTest extends SingleNodeFixture {
     @Test
     void everyStatusOfARejectionHasItsKind() {
         var kinds = Map.of(
-                Status.Code.INVALID_ARGUMENT, Refused.Kind.BAD_INPUT,
-                Status.Code.NOT_FOUND, Refused.Kind.NOT_FOUND,
-                Status.Code.FAILED_PRECONDITION, Refused.Kind.PRECONDITION,
-                Status.Code.RESOURCE_EXHAUSTED, Refused.Kind.EXHAUSTED);
+                Status.Code.INVALID_ARGUMENT, Rejected.Kind.BAD_INPUT,
+                Status.Code.NOT_FOUND, Rejected.Kind.NOT_FOUND,
+                Status.Code.FAILED_PRECONDITION, Rejected.Kind.PRECONDITION,
+                Status.Code.RESOURCE_EXHAUSTED, Rejected.Kind.EXHAUSTED);
         kinds.forEach((code, kind) -> {
             proxy.rejectNext(code, "SOME_REASON", "no");
             assertThatThrownBy(() -> table.set(utf8("a"), utf8("1")).await())
                     .isInstanceOfSatisfying(
-                            Refused.class, e -> assertThat(e.kind()).isEqualTo(kind));
+                            Rejected.class, e -> assertThat(e.kind()).isEqualTo(kind));
         });
     }
 
@@ -278,11 +278,11 @@ class AittaClientTest extends SingleNodeFixture {
     @Test
     void anEntryThatIsRejectedDoesNotKeepTheOthersFromBeingWritten() {
         restartVersions();
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "VALUE_TOO_LARGE", 0);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "VALUE_TOO_LARGE", 0);
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")), Map.entry(utf8("b"), utf8("2"))))
                 .await();
         assertThat(writes.get(0)).isInstanceOfSatisfying(WriteOutcome.Failed.class, failed -> assertThat(failed.error())
-                .isInstanceOfSatisfying(Refused.class, e -> assertThat(e.kind()).isEqualTo(Refused.Kind.BAD_INPUT)));
+                .isInstanceOfSatisfying(Rejected.class, e -> assertThat(e.kind()).isEqualTo(Rejected.Kind.BAD_INPUT)));
         assertThat(writes.get(1)).isEqualTo(new WriteOutcome.Written(2));
         assertThat(proxy.received(MultiSetRequest.class)).hasSize(1);
     }
@@ -307,7 +307,7 @@ class AittaClientTest extends SingleNodeFixture {
     @Test
     void entriesWhoseSessionIsForgottenAreSentAloneInANewOne() {
         restartVersions();
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED", 0, 2);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "SESSION_EXPIRED", 0, 2);
         var entries = Stream.of("a", "b", "c")
                 .map(key -> Map.entry(utf8(key), utf8("1")))
                 .toList();
@@ -324,7 +324,7 @@ class AittaClientTest extends SingleNodeFixture {
     @Test
     void anEntryInDoubtIsNotMovedToANewSession() {
         proxy.failEntriesOfNext(KeyError.Kind.KIND_OUTCOME_UNKNOWN, "OUTCOME_UNKNOWN", 0);
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED", 0);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "SESSION_EXPIRED", 0);
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")))).await();
         assertThat(((WriteOutcome.Failed) writes.get(0)).error()).isInstanceOf(OutcomeUnknown.class);
         assertThat(proxy.received(MultiSetRequest.class)).hasSize(2);
@@ -425,7 +425,7 @@ class AittaClientTest extends SingleNodeFixture {
     void aRejectionCarriesItsMetadata() {
         var keys = Transaction.of(Operation.delete(utf8("a")), Operation.delete(utf8("b")));
         var rejected = catchThrowableOfType(
-                Refused.class, () -> createTable("t", 4).transaction(keys).await());
+                Rejected.class, () -> createTable("t", 4).transaction(keys).await());
         assertThat(rejected.reason()).isEqualTo("KEYS_NOT_TOGETHER");
         assertThat(rejected.metadata())
                 .containsAllEntriesOf(Map.of("key_0", "a", "key_1", "b", "partition_0", "3", "partition_1", "0"));

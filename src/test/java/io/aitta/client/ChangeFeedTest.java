@@ -172,11 +172,11 @@ class ChangeFeedTest extends SingleNodeFixture {
         for (int i = 0; i < writes; i++) {
             set("k" + i, "x".repeat(500_000));
         }
-        var failure = new AtomicReference<AittaException.Refused>();
+        var failure = new AtomicReference<AittaException.Rejected>();
         // The node trims old changes in the background.
         Eventually.holds(() -> {
             try (var late = table.watch(WatchTarget.table(), token)) {
-                assertThatThrownBy(late::take).isInstanceOfSatisfying(AittaException.Refused.class, failure::set);
+                assertThatThrownBy(late::take).isInstanceOfSatisfying(AittaException.Rejected.class, failure::set);
                 assertThatThrownBy(() -> get(late.next())).hasCause(failure.get());
             }
         });
@@ -188,7 +188,7 @@ class ChangeFeedTest extends SingleNodeFixture {
     private Change firstChangeAfter(ByteString oldest) {
         try (var feed = table.watch(WatchTarget.table(), oldest)) {
             return feed.take();
-        } catch (AittaException.Refused expired) {
+        } catch (AittaException.Rejected expired) {
             assertThat(expired.reason()).isEqualTo("TOKEN_EXPIRED");
             assertThat(expired.oldestToken()).isNotEqualTo(oldest);
             return firstChangeAfter(expired.oldestToken());

@@ -97,7 +97,7 @@ class ScanClientTest extends SingleNodeFixture {
                 table.scanPage(KeyRange.all(), PAGES_OF_TEN, ByteString.EMPTY).await();
         proxy.rejectNext(Status.Code.FAILED_PRECONDITION, "SCAN_EXPIRED", "the snapshot has expired");
         var expired = catchThrowableOfType(
-                AittaException.Refused.class, () -> table.scanPage(KeyRange.all(), PAGES_OF_TEN, first.cursor())
+                AittaException.Rejected.class, () -> table.scanPage(KeyRange.all(), PAGES_OF_TEN, first.cursor())
                         .await());
         assertThat(expired.reason()).isEqualTo("SCAN_EXPIRED");
         assertThat(first.isLast()).isFalse();
@@ -114,7 +114,7 @@ class ScanClientTest extends SingleNodeFixture {
                 scan.next();
             }
             proxy.rejectNext(Status.Code.FAILED_PRECONDITION, "SCAN_EXPIRED", "the snapshot has expired");
-            assertThatThrownBy(scan::hasNext).isInstanceOf(AittaException.Refused.class);
+            assertThatThrownBy(scan::hasNext).isInstanceOf(AittaException.Rejected.class);
             assertThat(scan.next().key()).isEqualTo(utf8("k10"));
         }
     }

@@ -93,6 +93,6 @@ class StreamEndTest {
         var table = table(1, 768 << 10).withDeadline(AittaClient.DEFAULT_DEADLINE);
         assertThat(catchThrowable(
                         () -> table.set("big", new byte[(768 << 10) + excess]).await()))
-                .isInstanceOf(AittaException.Refused.class);
+                .isInstanceOf(AittaException.Rejected.class);
     }
 }

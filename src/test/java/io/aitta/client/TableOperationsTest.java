@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.Eventually;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.TransactionResult.Step;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.AppendRequest;
@@ -103,7 +103,7 @@ class TableOperationsTest extends SingleNodeFixture {
     @Test
     void aZeroTimeToLiveIsRejectedBeforeAnythingIsSent() {
         assertThatThrownBy(() -> table.expire(KEY, Duration.ZERO).await())
-                .isInstanceOf(Refused.class)
+                .isInstanceOf(Rejected.class)
                 .hasMessage("a time to live must be above zero, not PT0S");
         assertThatThrownBy(() -> SetOptions.DEFAULT.expiringAfter(Duration.ofSeconds(-1)))
                 .isInstanceOf(IllegalArgumentException.class);
@@ -278,9 +278,9 @@ class TableOperationsTest extends SingleNodeFixture {
     @Test
     void aRemovalThatIsRejectedDoesNotHideTheOthers() {
         table.set(utf8("b"), utf8("2")).await();
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "KEY_TOO_LARGE", 0);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "KEY_TOO_LARGE", 0);
         var outcomes = table.multiDelete(List.of(KEY, utf8("b"))).await();
-        assertThat(((DeleteOutcome.Failed) outcomes.get(0)).error()).isInstanceOf(Refused.class);
+        assertThat(((DeleteOutcome.Failed) outcomes.get(0)).error()).isInstanceOf(Rejected.class);
         assertThat(outcomes.get(1)).isEqualTo(new DeleteOutcome.Deleted(true));
         assertThat(proxy.received(MultiDeleteRequest.class)).hasSize(1);
     }

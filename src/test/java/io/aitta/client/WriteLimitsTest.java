@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.OpenServer;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.SessionTable;
@@ -141,7 +141,7 @@ class WriteLimitsTest {
     void aRequestThatIsTooLargeIsRejected(boolean pipelining) {
         var table = table(pipelining).withDeadline(AittaClient.DEFAULT_DEADLINE);
         assertThat(catchThrowable(() -> table.set("big", new byte[10 << 20]).await()))
-                .isInstanceOf(Refused.class);
+                .isInstanceOf(Rejected.class);
     }
 
     @Test
@@ -154,7 +154,7 @@ class WriteLimitsTest {
         var big = table.set("big", new byte[10 << 20]);
         // This write would not be sent again after an unknown outcome.
         var after = table.withAcknowledgement(Acknowledgement.FAST).increment("n", 1);
-        assertThat(catchThrowable(big::await)).isInstanceOf(Refused.class);
+        assertThat(catchThrowable(big::await)).isInstanceOf(Rejected.class);
         neverResponded.await();
         after.await();
         assertThat(table.get("n").await().orElseThrow().utf8()).isEqualTo("2");
@@ -170,7 +170,7 @@ class WriteLimitsTest {
                 .pipelining(pipelining)
                 .build();
         assertThat(catchThrowable(() -> client.table("default").set("a", "1").await()))
-                .isInstanceOf(Refused.class);
+                .isInstanceOf(Rejected.class);
     }
 
     @Test

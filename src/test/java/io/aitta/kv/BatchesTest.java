@@ -185,7 +185,7 @@ class BatchesTest {
         int sure = Batches.surelyFitting(sets);
         var outcomes = new MemoryState().applyBatch(Batches.encode(System.currentTimeMillis(), sets));
         long applied =
-                outcomes.stream().takeWhile(outcome -> !outcome.hasRefused()).count();
+                outcomes.stream().takeWhile(outcome -> !outcome.hasRejected()).count();
         assertThat(applied).isLessThan(sets.size());
         assertThat((long) sure).isBetween(applied / 3 + 1, applied);
     }

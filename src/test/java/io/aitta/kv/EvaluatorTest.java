@@ -59,7 +59,7 @@ class EvaluatorTest {
         assertThat(applied).isBetween(5L, 10L);
         assertThat(outcomes.subList(0, (int) applied)).allMatch(Outcome::hasAppend);
         assertThat(outcomes.subList((int) applied, outcomes.size()))
-                .allMatch(outcome -> outcome.getRefused().getReason().equals("OVERLOADED"));
+                .allMatch(outcome -> outcome.getRejected().getReason().equals("OVERLOADED"));
         assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(100_000 + (int) applied);
         assertThat(state.changes).hasSize((int) applied);
     }
@@ -221,7 +221,7 @@ class EvaluatorTest {
                 set("c", "1"));
         assertThat(outcomes.subList(1, 6))
                 .allSatisfy(
-                        outcome -> assertThat(outcome.getRefused().getReason()).isEqualTo("MALFORMED_OPERATION"));
+                        outcome -> assertThat(outcome.getRejected().getReason()).isEqualTo("MALFORMED_OPERATION"));
         assertThat(outcomes.get(6).getSet().getVersion()).isEqualTo(2);
         assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("c"));
     }
@@ -235,7 +235,7 @@ class EvaluatorTest {
     void aBatchThatDoesNotDecodeIsOneRejection() {
         var batch = Batches.encode(1, List.of(set("a", "1")));
         assertThat(state.applyBatch(Arrays.copyOf(batch, batch.length - 1)))
-                .extracting(outcome -> outcome.getRefused().getReason())
+                .extracting(outcome -> outcome.getRejected().getReason())
                 .containsExactly("MALFORMED_OPERATION");
         assertThat(state.values).isEmpty();
     }

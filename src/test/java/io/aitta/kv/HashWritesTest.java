@@ -67,14 +67,14 @@ class HashWritesTest {
                         .setDelete(DeleteOperation.newBuilder().setKey(H).setReturnPrevious(true)),
                 Operation.newBuilder()
                         .setExpire(ExpireOperation.newBuilder().setKey(H).setReturnValue(true)))) {
-            assertThat(apply(wrong).getRefused().getReason()).as("%s", wrong).isEqualTo("WRONG_TYPE");
+            assertThat(apply(wrong).getRejected().getReason()).as("%s", wrong).isEqualTo("WRONG_TYPE");
         }
-        assertThat(apply(Operations.append(H, H, 0, 10, null)).getRefused().getReason())
+        assertThat(apply(Operations.append(H, H, 0, 10, null)).getRejected().getReason())
                 .isEqualTo("WRONG_TYPE");
         assertThat(state.fields.get(H)).hasSize(1);
         apply(Operations.set(H, bytes("1"), null));
-        assertThat(apply(set("a", "1")).getRefused().getReason()).isEqualTo("WRONG_TYPE");
-        assertThat(apply(delete("a")).getRefused().getReason()).isEqualTo("WRONG_TYPE");
+        assertThat(apply(set("a", "1")).getRejected().getReason()).isEqualTo("WRONG_TYPE");
+        assertThat(apply(delete("a")).getRejected().getReason()).isEqualTo("WRONG_TYPE");
         assertThat(state.read("h")).contains("1");
     }
 
@@ -90,7 +90,7 @@ class HashWritesTest {
                         .getDecimal())
                 .isEqualTo("5.25");
         assertThat(apply(Operation.newBuilder().setIncrement(increment.clearDecimal()))
-                        .getRefused()
+                        .getRejected()
                         .getReason())
                 .isEqualTo("NOT_A_NUMBER");
         assertThat(state.fields.get(H)).containsOnlyKeys(bytes("n"));
@@ -103,7 +103,7 @@ class HashWritesTest {
             apply(set(name, large));
         }
         var move = KeyMoveOperation.newBuilder().setKey(H).setTo(bytes("to"));
-        assertThat(apply(Operation.newBuilder().setMove(move)).getRefused().getReason())
+        assertThat(apply(Operation.newBuilder().setMove(move)).getRejected().getReason())
                 .isEqualTo("REQUEST_TOO_LARGE");
         assertThat(state.values).containsOnlyKeys(H);
         apply(delete("a", "b"));
@@ -128,7 +128,7 @@ class HashWritesTest {
         var done = apply(Operations.transaction(transaction, null)).getTransaction();
         assertThat(done.getSucceeded()).isTrue();
         assertThat(done.getOutcomes(0).getHashSet().getVersion()).isEqualTo(2);
-        assertThat(done.getOutcomes(1).getRefused().getReason()).isEqualTo("NOT_A_NUMBER");
+        assertThat(done.getOutcomes(1).getRejected().getReason()).isEqualTo("NOT_A_NUMBER");
         assertThat(done.getOutcomes(2).getGet().getFields(0).getValue()).isEqualTo(bytes("1"));
         apply(Operations.set(bytes("text"), bytes("y"), null));
         var notDone = apply(Operations.transaction(transaction, null)).getTransaction();
@@ -146,7 +146,7 @@ class HashWritesTest {
                 .addOperations(set("c", large))
                 .addOperations(set("d", large))
                 .build();
-        var rejected = apply(Operations.transaction(transaction, null)).getRefused();
+        var rejected = apply(Operations.transaction(transaction, null)).getRejected();
         assertThat(rejected.getReason()).isEqualTo("REQUEST_TOO_LARGE");
         assertThat(state.fields.get(H)).containsOnlyKeys(bytes("a"));
         assertThat(state.changes).isEmpty();
@@ -163,7 +163,7 @@ class HashWritesTest {
             var transaction =
                     TransactionOperation.newBuilder().addOperations(part).build();
             assertThat(apply(Operations.transaction(transaction, null))
-                            .getRefused()
+                            .getRejected()
                             .getReason())
                     .isEqualTo("MALFORMED_OPERATION");
         }

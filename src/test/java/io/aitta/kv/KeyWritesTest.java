@@ -115,7 +115,7 @@ class KeyWritesTest {
     void anAppendBeyondTheLargestValueIsRejectedWithItsSizes() {
         apply(1, Operations.set(bytes("k"), bytes("1234"), null));
         var rejected = apply(2, Operations.append(bytes("k"), bytes("567"), 0, 6, null))
-                .getRefused();
+                .getRejected();
         assertThat(rejected.getReason()).isEqualTo("VALUE_TOO_LARGE");
         assertThat(rejected.getMessage()).isEqualTo("the value has 4 bytes and would have 7; a value has at most 6");
         assertThat(state.read("k")).contains("1234");
@@ -134,7 +134,7 @@ class KeyWritesTest {
         assertThat(apply(3, write(0, "J")).getAppend().getLength()).isEqualTo(11);
         assertThat(apply(4, write(13, "!")).getAppend().getLength()).isEqualTo(14);
         assertThat(state.read("k")).contains("Jello Redis\0\0!");
-        assertThat(apply(5, write(-1, "!")).getRefused().getReason()).isEqualTo("VALUE_TOO_LARGE");
+        assertThat(apply(5, write(-1, "!")).getRejected().getReason()).isEqualTo("VALUE_TOO_LARGE");
     }
 
     private static byte[] write(long offset, String value) {
@@ -282,7 +282,7 @@ class KeyWritesTest {
     @CsvSource({"9223372036854775807,1", "-9223372036854775808,-1", "-1,-9223372036854775808"})
     void anOverflowIsRejectedWithTheNumbers(String text, long amount) {
         apply(1, Operations.set(bytes("k"), bytes(text), null));
-        var rejected = apply(2, increment(amount, 0)).getRefused();
+        var rejected = apply(2, increment(amount, 0)).getRejected();
         assertThat(rejected.getReason()).isEqualTo("OVERFLOW");
         assertThat(rejected.getMessage()).contains("the value is " + text + "; adding " + amount);
         assertThat(state.read("k")).contains(text);
@@ -333,7 +333,7 @@ class KeyWritesTest {
                 .build();
         var increment = Operations.increment(bytes("k"), 1, 0, stamp);
         apply(1, Operations.set(bytes("k"), bytes("x"), null));
-        assertThat(apply(2, increment).getRefused().getReason()).isEqualTo("NOT_A_NUMBER");
+        assertThat(apply(2, increment).getRejected().getReason()).isEqualTo("NOT_A_NUMBER");
         apply(3, Operations.set(bytes("k"), bytes("1"), null));
         assertThat(apply(4, increment).getIncrement().getValue()).isEqualTo(2);
         assertThat(apply(5, increment).getIncrement().getValue())
@@ -354,7 +354,7 @@ class KeyWritesTest {
     }
 
     private String reason(byte[] operation) {
-        return apply(state.timestampMillis, operation).getRefused().getReason();
+        return apply(state.timestampMillis, operation).getRejected().getReason();
     }
 
     private static Condition version(long version) {

@@ -102,7 +102,7 @@ final class ReferenceModel {
             return responded.get(stamp);
         }
         var outcome = outcomeOf(operation);
-        if (operation.hasSession() && !outcome.hasRefused()) {
+        if (operation.hasSession() && !outcome.hasRejected()) {
             responded.put(stamp, outcome);
         }
         return outcome;
@@ -113,7 +113,7 @@ final class ReferenceModel {
             return apply(operation);
         } catch (RejectedByModel rejected) {
             var outcome = Outcome.newBuilder();
-            outcome.getRefusedBuilder().setReason(rejected.getMessage());
+            outcome.getRejectedBuilder().setReason(rejected.getMessage());
             return outcome.build();
         }
     }

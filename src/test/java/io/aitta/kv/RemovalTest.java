@@ -138,7 +138,7 @@ class RemovalTest {
     @Test
     void aRemovalWithoutALimitOrWithTooLargeAOneIsNoOperation() {
         for (int limit : new int[] {0, -1, OperationValidator.MAX_LOOKED_AT + 1}) {
-            assertThat(removeExpired(1, limit).getRefused().getReason()).isEqualTo("MALFORMED_OPERATION");
+            assertThat(removeExpired(1, limit).getRejected().getReason()).isEqualTo("MALFORMED_OPERATION");
         }
     }
 

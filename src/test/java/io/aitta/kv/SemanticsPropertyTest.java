@@ -131,8 +131,8 @@ class SemanticsPropertyTest {
         return outcomes.stream()
                 .map(outcome -> {
                     var builder = outcome.toBuilder();
-                    if (outcome.hasRefused()) {
-                        builder.getRefusedBuilder().clearMessage();
+                    if (outcome.hasRejected()) {
+                        builder.getRejectedBuilder().clearMessage();
                     } else if (outcome.hasTransaction()) {
                         var parts = withoutMessages(outcome.getTransaction().getOutcomesList());
                         builder.getTransactionBuilder().clearOutcomes().addAllOutcomes(parts);

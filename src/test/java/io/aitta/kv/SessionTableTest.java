@@ -134,7 +134,7 @@ class SessionTableTest {
         }
         var rejection = state.apply(2000, set("k", "late", started("late", 1, 50)))
                 .get(0)
-                .getRefused();
+                .getRejected();
         assertThat(rejection.getReason()).isEqualTo("SESSION_EXPIRED");
         assertThat(rejection.getSessionsFromMillis()).isEqualTo(2000);
         assertThat(version(set("k", "late", started("later", 1, rejection.getSessionsFromMillis()))))
@@ -309,7 +309,7 @@ class SessionTableTest {
         for (List<byte[]> pair : pairs) {
             var fresh = new MemoryState();
             var first = fresh.apply(1, pair.get(0));
-            assertThat(first.get(0).hasRefused()).isFalse();
+            assertThat(first.get(0).hasRejected()).isFalse();
             assertThat(fresh.apply(2, pair.get(0))).isEqualTo(first);
             assertThat(reason(fresh, pair.get(1))).isEqualTo("SESSION_REUSED");
         }
@@ -320,7 +320,7 @@ class SessionTableTest {
         long tooFar = 1000 + SessionTable.MAX_AHEAD_MILLIS + 1;
         assertThat(state.apply(1000, set("k", "x", started("c", 1, tooFar)))
                         .get(0)
-                        .getRefused()
+                        .getRejected()
                         .getReason())
                 .isEqualTo("SESSION_AHEAD");
         assertThat(state.apply(1000, set("k", "x", started("c", 1, tooFar - 1)))
@@ -336,7 +336,7 @@ class SessionTableTest {
             state.apply(anHourAhead, set("k", "x", started("s" + i, 1, anHourAhead)));
         }
         var rejected = state.apply(1000, set("k", "x", started("c", 1, 1000))).get(0);
-        long accepted = rejected.getRefused().getSessionsFromMillis();
+        long accepted = rejected.getRejected().getSessionsFromMillis();
         assertThat(accepted).isEqualTo(anHourAhead + 1);
         assertThat(reasonAt(1000, set("k", "x", started("d", 1, accepted)))).isEmpty();
     }
@@ -409,15 +409,15 @@ class SessionTableTest {
     }
 
     private String reason(byte[] operation) {
-        return apply(operation).getRefused().getReason();
+        return apply(operation).getRejected().getReason();
     }
 
     private String reasonAt(long timestampMillis, byte[] operation) {
-        return state.apply(timestampMillis, operation).get(0).getRefused().getReason();
+        return state.apply(timestampMillis, operation).get(0).getRejected().getReason();
     }
 
     private static String reason(MemoryState state, byte[] operation) {
-        return state.apply(state.timestampMillis, operation).get(0).getRefused().getReason();
+        return state.apply(state.timestampMillis, operation).get(0).getRejected().getReason();
     }
 
     private static byte[] getAndSet(String value, SessionStamp stamp) {

@@ -60,7 +60,7 @@ class TransactionTest {
         var rejected = state.apply(
                         2, transaction(Collections.nCopies(10_000, append).toArray(TransactionWrite[]::new)))
                 .get(0)
-                .getRefused();
+                .getRejected();
         assertThat(rejected.getReason()).isEqualTo("REQUEST_TOO_LARGE");
         assertThat(rejected.getMessage()).contains("operation 2 of the then operations", "more than 1000000 bytes");
         assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(400_000);
@@ -83,8 +83,8 @@ class TransactionTest {
                         set("text", "z"),
                         increment("text", 1)),
                 Operations.append(bytes("a"), bytes("!"), 0, 10, null));
-        assertThat(outcomes.get(1).getRefused().getReason()).isEqualTo("NOT_A_NUMBER");
-        assertThat(outcomes.get(1).getRefused().getMessage())
+        assertThat(outcomes.get(1).getRejected().getReason()).isEqualTo("NOT_A_NUMBER");
+        assertThat(outcomes.get(1).getRejected().getMessage())
                 .startsWith("operation 7 of the then operations: the value is no number");
         assertThat(outcomes.get(2).getAppend().getVersion()).isEqualTo(4);
         assertThat(state.read("a")).contains("2!");
@@ -105,8 +105,8 @@ class TransactionTest {
                                         .build(),
                                 null))
                 .get(0);
-        assertThat(outcome.getRefused().getReason()).isEqualTo("VALUE_TOO_LARGE");
-        assertThat(outcome.getRefused().getMessage()).startsWith("operation 0 of the else operations: ");
+        assertThat(outcome.getRejected().getReason()).isEqualTo("VALUE_TOO_LARGE");
+        assertThat(outcome.getRejected().getMessage()).startsWith("operation 0 of the else operations: ");
     }
 
     @Test
@@ -158,7 +158,7 @@ class TransactionTest {
         assertThat(apply(2, get("large")).hasTransaction())
                 .as("the largest value fits")
                 .isTrue();
-        var rejected = apply(3, set("a", "1"), get("large"), get("large")).getRefused();
+        var rejected = apply(3, set("a", "1"), get("large"), get("large")).getRejected();
         assertThat(rejected.getReason()).isEqualTo("RESPONSE_TOO_LARGE");
         assertThat(rejected.getMessage()).startsWith("operation 2 of the then operations: ");
         assertThat(state.read("a")).isEmpty();

@@ -186,7 +186,7 @@ final class AdminCommands {
                                 .build()))
                         .getNode()
                         .getLoad()
-                        .getHandOverMillisList()
+                        .getPrimaryTransferMillisList()
                         .stream())
                 .sorted()
                 .toList();

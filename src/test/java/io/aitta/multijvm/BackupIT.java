@@ -226,7 +226,7 @@ class BackupIT {
         assertThat(again.err()).contains("has data", "--overwrite");
         Path file;
         try (var files = Files.walk(backups)) {
-            file = files.filter(one -> one.toString().endsWith("00003.pieces"))
+            file = files.filter(one -> one.toString().endsWith("00003.records"))
                     .findFirst()
                     .orElseThrow();
         }

@@ -60,7 +60,7 @@ class BenchIT {
                     pipelining ? "pipeline" : "unary", workload.word(), report.perSecond(), report.latencies());
             assertThat(report.errors()).isEmpty();
             assertThat(report.missing()).isZero();
-            assertThat(report.unanswered()).isZero();
+            assertThat(report.timedOut()).isZero();
             assertThat(report.operations()).isPositive();
         }
     }

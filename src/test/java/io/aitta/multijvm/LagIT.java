@@ -64,7 +64,7 @@ class LagIT {
                 .orElseThrow()
                 .body()
                 .lines()
-                .filter(line -> line.startsWith("aitta_full_copies_total"))
+                .filter(line -> line.startsWith("aitta_snapshots_installed_total"))
                 .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
                 .findFirst()
                 .orElseThrow();

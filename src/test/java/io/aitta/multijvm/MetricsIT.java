@@ -153,7 +153,7 @@ class MetricsIT {
                         > 0);
         GetInfoResponse info = admin.getInfo(GetInfoRequest.getDefaultInstance());
         assertThat(info.getNodesList()).hasSize(3).allSatisfy(node -> {
-            assertThat(node.getAnswered()).isTrue();
+            assertThat(node.getResponded()).isTrue();
             assertThat(node.getDiskFreeBytes()).isPositive();
             assertThat(node.getJournalBytes()).isPositive();
         });

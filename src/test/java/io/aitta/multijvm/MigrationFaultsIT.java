@@ -49,9 +49,9 @@ class MigrationFaultsIT {
 
     private static final List<MigrationPhase> STEPS = List.of(
             MigrationPhase.MIGRATION_PHASE_WAITING,
-            MigrationPhase.MIGRATION_PHASE_COPYING,
+            MigrationPhase.MIGRATION_PHASE_SNAPSHOT,
             MigrationPhase.MIGRATION_PHASE_CATCHING_UP,
-            MigrationPhase.MIGRATION_PHASE_HANDING_OVER,
+            MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER,
             MigrationPhase.MIGRATION_PHASE_LEAVING);
 
     @RegisterExtension
@@ -67,9 +67,9 @@ class MigrationFaultsIT {
                         .with(
                                 "aitta.table.default-partitions=1",
                                 "aitta.orchestrator.repair-after=1h",
-                                "aitta.orchestrator.target-patience=4s",
+                                "aitta.orchestrator.target-timeout=4s",
                                 // Slows the snapshot transfer down, so that a node can lose power during it.
-                                "aitta.replica.copy-bandwidth=1 MiB",
+                                "aitta.replica.snapshot-bandwidth=1 MiB",
                                 "aitta.replication.keep-bytes=64 KiB",
                                 "aitta.replication.resident-bytes=64 KiB",
                                 "aitta.store.checkpoint-interval=1 s"))
@@ -135,9 +135,9 @@ class MigrationFaultsIT {
                 .filter(node -> !holders.contains(node.id))
                 .findFirst()
                 .orElseThrow();
-        // A move has the step HANDING_OVER only if it moves the primary.
+        // A move has the step PRIMARY_TRANSFER only if it moves the primary.
         var source = cluster.node(
-                fault.step() == MigrationPhase.MIGRATION_PHASE_HANDING_OVER
+                fault.step() == MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER
                                 || stage.random().nextBoolean()
                         ? nodeOf(partition, Role.ROLE_PRIMARY)
                         : nodeOf(partition, Role.ROLE_SECONDARY));
@@ -145,7 +145,7 @@ class MigrationFaultsIT {
                 .getId();
         if (fault.step() == MigrationPhase.MIGRATION_PHASE_CATCHING_UP) {
             // Wait for the snapshot first, because just before it the move looks as if it were catching up.
-            awaitStep(commands, id, MigrationPhase.MIGRATION_PHASE_COPYING);
+            awaitStep(commands, id, MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
         }
         var met = awaitStep(commands, id, fault.step());
         if (met == fault.step()) {
@@ -163,7 +163,7 @@ class MigrationFaultsIT {
                 "move %d of %s/%d from %s to %s: %s %s lost power at %s (meant: %s)",
                 id, TABLE, partition.getPartition(), source, target, fault.victim(), victim, met, fault.step());
         if (stage.random().nextBoolean()) {
-            // Longer than target-patience, so that a move to this node is rolled back.
+            // Longer than target-timeout, so that a move to this node is rolled back.
             Await.pass(Duration.ofSeconds(6));
         }
         cluster.restart(victim);
@@ -191,7 +191,7 @@ class MigrationFaultsIT {
                 MigrationPhase.MIGRATION_PHASE_CANCELLED);
         // Until it is known that the move needs a snapshot, it looks as if it were catching up.
         var later =
-                wanted == MigrationPhase.MIGRATION_PHASE_COPYING ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN : wanted;
+                wanted == MigrationPhase.MIGRATION_PHASE_SNAPSHOT ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN : wanted;
         Await.until(() -> "move " + id + " comes to " + wanted + "; now " + met, SOON, () -> {
             var phase = commands.migration(id).map(Migration::getPhase).orElse(MigrationPhase.MIGRATION_PHASE_WAITING);
             met.clear();

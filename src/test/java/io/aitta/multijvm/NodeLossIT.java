@@ -47,7 +47,7 @@ class NodeLossIT {
                                     .build())
                             .getPartitionsNotReady()
                     == 0;
-        } catch (AittaException.Refused rejected) {
+        } catch (AittaException.Rejected rejected) {
             return rejected.reason().equals("TABLE_EXISTS");
         } catch (AittaException notNow) {
             return false;

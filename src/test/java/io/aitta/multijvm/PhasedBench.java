@@ -77,7 +77,7 @@ final class PhasedBench {
         for (var phase : phases) {
             assertThat(phase.report().errors()).as(phase.name()).isEmpty();
             assertThat(phase.report().missing()).as(phase.name()).isZero();
-            assertThat(phase.report().unanswered()).as(phase.name()).isZero();
+            assertThat(phase.report().timedOut()).as(phase.name()).isZero();
             assertThat(phase.report().operations()).as(phase.name()).isPositive();
         }
     }

@@ -157,12 +157,12 @@ final class PipelineBench {
 
         @Override
         public synchronized void onNext(PipelineResponse response) {
-            long errors = response.getAnswersList().stream()
+            long errors = response.getResultsList().stream()
                     .filter(reply -> reply.hasError())
                     .count();
             failed.addAndGet(errors);
-            done.addAndGet(response.getAnswersCount() - errors);
-            owed += response.getAnswersCount();
+            done.addAndGet(response.getResultsCount() - errors);
+            owed += response.getResultsCount();
             for (; owed >= BATCH && running.get(); owed -= BATCH) {
                 requests.onNext(batch());
             }

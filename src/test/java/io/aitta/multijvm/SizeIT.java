@@ -40,10 +40,10 @@ class SizeIT {
             keys.set(key, large).await();
         }
         assertThatThrownBy(() -> keys.set(randomBytes(MAX_KEY_BYTES + 1), large).await())
-                .isInstanceOf(AittaException.Refused.class);
+                .isInstanceOf(AittaException.Rejected.class);
         assertThatThrownBy(() ->
                         keys.set(oneByteKey, randomBytes(MAX_VALUE_BYTES + 1)).await())
-                .isInstanceOf(AittaException.Refused.class);
+                .isInstanceOf(AittaException.Rejected.class);
 
         cluster.kill(cluster.withMostPrimaries());
 
@@ -136,14 +136,14 @@ class SizeIT {
 
     /** Returns when all are acknowledged; fails with the first that is not. */
     private static void writeAll(AittaTable table, int values, int valueBytes, long seed) {
-        var underWay = new ArrayDeque<CompletableFuture<Long>>();
+        var inProgress = new ArrayDeque<CompletableFuture<Long>>();
         for (int i = 0; i < values; i++) {
-            if (underWay.size() == 32) {
-                underWay.remove().join();
+            if (inProgress.size() == 32) {
+                inProgress.remove().join();
             }
-            underWay.add(table.set(key(i), value(i, valueBytes, seed)).toCompletableFuture());
+            inProgress.add(table.set(key(i), value(i, valueBytes, seed)).toCompletableFuture());
         }
-        underWay.forEach(CompletableFuture::join);
+        inProgress.forEach(CompletableFuture::join);
     }
 
     private static ByteString key(int i) {

@@ -159,7 +159,7 @@ class RaftNodeTest {
         bench.tell(new Input.ChangeMembership(new Input.Change.AddLearner(new NodeId("e"))));
         assertThat(bench.effects).last().isInstanceOfSatisfying(Effect.Declined.class, declined -> assertThat(
                         declined.reason())
-                .isEqualTo(Effect.Reason.CHANGE_UNDER_WAY));
+                .isEqualTo(Effect.Reason.CHANGE_IN_PROGRESS));
     }
 
     @Test

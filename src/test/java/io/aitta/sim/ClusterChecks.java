@@ -106,9 +106,9 @@ final class ClusterChecks {
     /** Describes the first thing that does not match the topology yet; empty: everything does. */
     String unfinished() {
         Topology topology = world.topology();
-        if (!topology.moves().underWay().isEmpty()) {
-            Move move = topology.moves().underWay().get(0);
-            return "under way: " + move
+        if (!topology.moves().inProgress().isEmpty()) {
+            Move move = topology.moves().inProgress().get(0);
+            return "in progress: " + move
                     + describe(topology.partition(move.partition()).orElseThrow());
         }
         for (PartitionInfo partition : topology.partitions()) {

@@ -155,7 +155,7 @@ final class ClusterTrouble {
     }
 
     private void cancel(Set<NodeId> up) {
-        List<Move> moves = world.topology().moves().underWay();
+        List<Move> moves = world.topology().moves().inProgress();
         if (!moves.isEmpty()) {
             world.submit(new ByAdmin(new AdminCommand.CancelMove(any(moves).id()), up));
         }

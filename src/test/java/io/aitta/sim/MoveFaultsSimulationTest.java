@@ -65,10 +65,10 @@ class MoveFaultsSimulationTest {
         Set<FinishedMove.Outcome> outcomes() {
             boolean isHopeless = victim == Victim.TARGET && away == Away.LONGER_THAN_A_MOVE_WAITS;
             return switch (step) {
-                case MIGRATION_PHASE_TAKING_BACK ->
+                case MIGRATION_PHASE_ROLLING_BACK ->
                     EnumSet.of(FinishedMove.Outcome.CANCELLED, FinishedMove.Outcome.FAILED);
                 // The removal of the old replica may be requested before anybody notices that the new one is away.
-                case MIGRATION_PHASE_HANDING_OVER, MIGRATION_PHASE_LEAVING ->
+                case MIGRATION_PHASE_PRIMARY_TRANSFER, MIGRATION_PHASE_LEAVING ->
                     isHopeless
                             ? EnumSet.of(FinishedMove.Outcome.DONE, FinishedMove.Outcome.FAILED)
                             : EnumSet.of(FinishedMove.Outcome.DONE);
@@ -98,7 +98,7 @@ class MoveFaultsSimulationTest {
         for (Victim victim : Victim.values()) {
             for (Source source : Source.values()) {
                 // Only a primary transfers its role.
-                if (step != MigrationPhase.MIGRATION_PHASE_HANDING_OVER || source == Source.PRIMARY) {
+                if (step != MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER || source == Source.PRIMARY) {
                     for (Away away : Away.values()) {
                         for (long seed = 1; seed <= SEEDS; seed++) {
                             outcomes.merge(outcomeOf(new Fault(step, victim, source, away, seed)), 1, Integer::sum);
@@ -139,13 +139,13 @@ class MoveFaultsSimulationTest {
             var before = holders();
             begin();
             if (fault.step == MigrationPhase.MIGRATION_PHASE_CATCHING_UP
-                    || fault.step == MigrationPhase.MIGRATION_PHASE_TAKING_BACK) {
+                    || fault.step == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK) {
                 // Until the primary knows that the target needs a snapshot, the target seems to be catching up.
                 world.runUntil("the snapshot transfer begins", () -> step().equals(
-                                Optional.of(MigrationPhase.MIGRATION_PHASE_COPYING)));
+                                Optional.of(MigrationPhase.MIGRATION_PHASE_SNAPSHOT)));
             }
-            if (fault.step == MigrationPhase.MIGRATION_PHASE_TAKING_BACK) {
-                world.submit(new TopologyCommand.GiveUpMove(id));
+            if (fault.step == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK) {
+                world.submit(new TopologyCommand.AbortMove(id));
             }
             world.runUntil(
                     "the move comes to " + fault.step,
@@ -200,17 +200,17 @@ class MoveFaultsSimulationTest {
             world.submit(new TopologyCommand.ByAdmin(move, up));
             world.runUntil(
                     "the move begins",
-                    () -> !world.topology().moves().underWay().isEmpty());
+                    () -> !world.topology().moves().inProgress().isEmpty());
             id = world.topology().moves().begun();
         }
 
         /** The step according to the actual state, even if no node knows it yet; empty: the move has finished. */
         private Optional<MigrationPhase> step() {
-            Optional<Move> move = world.topology().moves().underWay(id);
+            Optional<Move> move = world.topology().moves().inProgress(id);
             if (move.isEmpty()) {
                 return Optional.empty();
             } else if (move.get().cancelling()) {
-                return Optional.of(MigrationPhase.MIGRATION_PHASE_TAKING_BACK);
+                return Optional.of(MigrationPhase.MIGRATION_PHASE_ROLLING_BACK);
             }
             Membership members = world.groupOf(partition().id()).membership();
             Optional<SimMember> primary = primary();
@@ -219,12 +219,12 @@ class MoveFaultsSimulationTest {
             } else if (members.isLearner(target)) {
                 return Optional.of(
                         primary.filter(member -> member.sendsSnapshotTo(target)).isPresent()
-                                ? MigrationPhase.MIGRATION_PHASE_COPYING
+                                ? MigrationPhase.MIGRATION_PHASE_SNAPSHOT
                                 : MigrationPhase.MIGRATION_PHASE_CATCHING_UP);
             }
             return Optional.of(
                     primary.filter(member -> member.id().equals(source)).isPresent()
-                            ? MigrationPhase.MIGRATION_PHASE_HANDING_OVER
+                            ? MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER
                             : MigrationPhase.MIGRATION_PHASE_LEAVING);
         }
 

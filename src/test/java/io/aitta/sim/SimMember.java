@@ -76,7 +76,7 @@ final class SimMember {
         return isPrimary()
                 && core.group()
                         .map(group -> group.peers().get(peer))
-                        .filter(seen -> seen.copying())
+                        .filter(seen -> seen.needsSnapshot())
                         .isPresent();
     }
 

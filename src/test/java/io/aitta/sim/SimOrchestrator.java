@@ -120,7 +120,7 @@ final class SimOrchestrator {
         if (firstOwnMove == 0) {
             return view;
         }
-        List<Move> own = view.moves().underWay().stream()
+        List<Move> own = view.moves().inProgress().stream()
                 .filter(move -> move.id() >= firstOwnMove)
                 .toList();
         var tables = new LinkedHashMap<TableInfo, List<PartitionInfo>>();

@@ -120,7 +120,7 @@ final class Simulation {
         long limit = scheduler.now() + RECOVERY_NANOS;
         while (!(last.doneAt != null && agree(last.doneAt))) {
             unless(scheduler.now() < limit, "no agreement in time; last write at %s; %s", last.doneAt, describe());
-            if (last.doneAt == null && !last.isUnderWay) {
+            if (last.doneAt == null && !last.isInProgress) {
                 primary().ifPresent(last::ask);
             }
             scheduler.runUntil(scheduler.now() + 50 * Plan.MS);
@@ -169,14 +169,14 @@ final class Simulation {
     /** The write that shows that the group has recovered. */
     private final class LastWrite implements Requests.Write {
         private final byte[] batch = operations.add(Operation.set("last", freshValue()), 0);
-        private boolean isUnderWay;
+        private boolean isInProgress;
         private LogIndex doneAt;
 
         void ask(SimReplica primary) {
-            isUnderWay = true;
+            isInProgress = true;
             primary.write(this);
             // The write may be lost if its primary has been replaced.
-            scheduler.after(1000 * Plan.MS, () -> isUnderWay = false);
+            scheduler.after(1000 * Plan.MS, () -> isInProgress = false);
         }
 
         @Override
@@ -191,7 +191,7 @@ final class Simulation {
 
         @Override
         public void rejected() {
-            isUnderWay = false;
+            isInProgress = false;
         }
     }
 

@@ -279,10 +279,10 @@ final class CheckRules {
 
     private void move(Migration move) {
         boolean waits =
-                !move.getMessage().isEmpty() && cluster.nowMillis() - move.getBegunMillis() > MOVE_MAY_WAIT_MILLIS;
+                !move.getMessage().isEmpty() && cluster.nowMillis() - move.getStartedMillis() > MOVE_MAY_WAIT_MILLIS;
         String message = waits
                 ? "migration " + move.getId() + " makes no progress: " + move.getMessage()
-                : "migration " + move.getId() + " is under way, " + move.getPercent() + " %";
+                : "migration " + move.getId() + " is in progress, " + move.getPercent() + " %";
         add(waits ? CHECK_VERDICT_DEGRADED : CHECK_VERDICT_HEALTHY, CHECK_KIND_MOVE, message)
                 .setTable(move.getTable())
                 .setPartition(move.getPartition());
@@ -326,21 +326,21 @@ final class CheckRules {
         var state = replica.getState();
         boolean hasResponded =
                 cluster.reports().node(new NodeId(replica.getNode())).isPresent();
-        if (!hasResponded || state.getCopying() && partition.getMigration() != 0) {
+        if (!hasResponded || state.getReceivingSnapshot() && partition.getMigration() != 0) {
             return;
         }
         if (!state.getKnown()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is not there");
         } else if (state.getFailed()) {
             about(CHECK_KIND_REPLICA, partition, replica, "has not been recovered, or its binlog has failed");
-        } else if (state.getPutBack()) {
+        } else if (state.getRestored()) {
             about(
                     CHECK_KIND_REPLICA,
                     partition,
                     replica,
                     "has lost log entries that it acknowledged: its disk was restored to an earlier state. It cannot vote"
                             + " until it has a snapshot: do not stop other nodes until then");
-        } else if (state.getCopying()) {
+        } else if (state.getReceivingSnapshot()) {
             about(CHECK_KIND_REPLICA, partition, replica, "is receiving a snapshot");
         } else if (state.getLag() > MAX_LAG) {
             about(CHECK_KIND_LAG, partition, replica, "lacks " + state.getLag() + " log entries");

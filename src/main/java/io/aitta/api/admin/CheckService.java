@@ -148,7 +148,7 @@ record CheckService(
         var message = NodeVitals.newBuilder().setNode(node.getId()).setState(node.getState());
         var report = cluster.vitals().get(new NodeId(node.getId()));
         if (report != null) {
-            message.setAnswered(true)
+            message.setResponded(true)
                     .setEpoch(report.epoch())
                     .setClockAheadMillis(report.clockAheadMillis())
                     .setClockUncertaintyMillis(report.clockUncertaintyMillis());

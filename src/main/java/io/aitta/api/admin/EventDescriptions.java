@@ -110,7 +110,7 @@ final class EventDescriptions {
     private static String why(Move.Cause cause) {
         return switch (cause) {
             case REPAIR -> "a replica was lost";
-            case ORDERED -> "manual";
+            case MANUAL -> "manual";
             case FILL -> "too few replicas";
             case DRAIN -> "its node is drained";
             case EXCESS -> "too many replicas";

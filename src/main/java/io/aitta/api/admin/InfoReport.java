@@ -83,7 +83,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
         if (load != null) {
             put(status, load);
         }
-        return status.setAnswered(load != null && reported.isPresent()).build();
+        return status.setResponded(load != null && reported.isPresent()).build();
     }
 
     private void put(NodeStatus.Builder status, NodeStatistics load) {

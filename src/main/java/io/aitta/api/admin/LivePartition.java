@@ -45,8 +45,8 @@ final class LivePartition {
     }
 
     /** The partition as in the topology, without its live state. */
-    private static Partition plain(Topology topology, PartitionInfo partition, Map<PartitionId, Move> underWay) {
-        Move move = underWay.get(partition.id());
+    private static Partition plain(Topology topology, PartitionInfo partition, Map<PartitionId, Move> inProgress) {
+        Move move = inProgress.get(partition.id());
         int wanted = topology.table(partition.id().table())
                 .map(table -> table.replicasWantedOf(partition))
                 .orElse(partition.replicasWanted());
@@ -70,7 +70,7 @@ final class LivePartition {
             if (lacksSnapshot(
                     replica.getState(), primary, reports.group(info.id()).map(group -> group.peers()
                             .get(node)))) {
-                replica.getStateBuilder().setCopying(true);
+                replica.getStateBuilder().setReceivingSnapshot(true);
             }
             if (primary.isPresent() && replica.getRole() != io.aitta.proto.v1.Role.ROLE_LEARNER) {
                 boolean leads = primary.get().node().equals(node);
@@ -98,7 +98,7 @@ final class LivePartition {
                 && primary.filter(there -> there.report().lastIndex() > 0).isPresent();
         return state.getKnown()
                 && !state.getFailed()
-                && (isEmpty || byPrimary.filter(GroupStatus.Peer::copying).isPresent());
+                && (isEmpty || byPrimary.filter(GroupStatus.Peer::needsSnapshot).isPresent());
     }
 
     /** Like {@link #of}, but with the state of a single replica. The state of the partition as a whole is not known. */
@@ -163,8 +163,8 @@ final class LivePartition {
                 .setAppliedIndex(report.appliedIndex())
                 .setLag(primary.map(there -> Math.max(0, there.report().lastIndex() - report.lastIndex()))
                         .orElse(0L))
-                .setCopying(report.snapshotBytes() > 0)
-                .setPutBack(report.role() == Role.DISK_RESTORED)
+                .setReceivingSnapshot(report.snapshotBytes() > 0)
+                .setRestored(report.role() == Role.DISK_RESTORED)
                 .build();
     }
 }

@@ -145,7 +145,7 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
 
     /** The moves in progress, sorted by id, as reported by the nodes that execute them. */
     CompletionStage<List<Migration>> migrations(Topology topology, Predicate<Move> wanted, long deadlineNanos) {
-        List<Move> moves = topology.moves().underWay().stream().filter(wanted).toList();
+        List<Move> moves = topology.moves().inProgress().stream().filter(wanted).toList();
         var partitions = moves.stream()
                 .flatMap(move -> topology.partition(move.partition()).stream())
                 .toList();

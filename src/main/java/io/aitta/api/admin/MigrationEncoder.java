@@ -27,7 +27,7 @@ final class MigrationEncoder {
     private MigrationEncoder() {}
 
     static Migration of(Move move, LiveStateCollector.Reports reports) {
-        return underWay(
+        return inProgress(
                 move,
                 reports.group(move.partition()),
                 move.to().flatMap(target -> reports.replica(move.partition(), target)));
@@ -35,12 +35,12 @@ final class MigrationEncoder {
 
     /** The last move of a partition, which may have finished already; empty if there is none. */
     static Optional<Migration> newest(Topology topology, PartitionId partition) {
-        Optional<Migration> underWay = Optional.ofNullable(
+        Optional<Migration> inProgress = Optional.ofNullable(
                         topology.moves().byPartition().get(partition))
-                .map(move -> underWay(move, Optional.empty(), Optional.empty()).toBuilder()
+                .map(move -> inProgress(move, Optional.empty(), Optional.empty()).toBuilder()
                         .clearMessage()
                         .build());
-        return underWay.or(() -> topology.moves().ended().stream()
+        return inProgress.or(() -> topology.moves().ended().stream()
                 .filter(ended -> ended.move().partition().equals(partition))
                 .reduce((before, after) -> after)
                 .map(MigrationEncoder::ended));
@@ -50,13 +50,13 @@ final class MigrationEncoder {
      * @param report the primary's report; empty if no primary has responded
      * @param target the report of the node that receives the replica; empty if there is none
      */
-    private static Migration underWay(Move move, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
+    private static Migration inProgress(Move move, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         MigrationPhase phase = phase(move, report, target);
         var message = of(move).setPhase(phase)
                 .setPercent(percent(move, phase, report, target))
                 .setMessage(message(phase, move, report, target));
         target.ifPresent(
-                replica -> message.setCopiedBytes(replica.copiedBytes()).setCopyBytes(replica.snapshotBytes()));
+                replica -> message.setReceivedBytes(replica.receivedBytes()).setSnapshotBytes(replica.snapshotBytes()));
         peer(move, report).ifPresent(peer -> message.setLag(lag(report.get(), peer)));
         return message.build();
     }
@@ -88,12 +88,12 @@ final class MigrationEncoder {
                 .setTo(move.to().map(NodeId::value).orElse(""))
                 .setLearner(move.to().isPresent() && move.role() == ReplicaInfo.Role.LEARNER)
                 .setCause(cause(move.cause()))
-                .setBegunMillis(move.begunMillis());
+                .setStartedMillis(move.startedMillis());
     }
 
     private static MigrationPhase phase(Move move, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         if (move.cancelling()) {
-            return MigrationPhase.MIGRATION_PHASE_TAKING_BACK;
+            return MigrationPhase.MIGRATION_PHASE_ROLLING_BACK;
         }
         if (report.isEmpty()) {
             return MigrationPhase.MIGRATION_PHASE_WAITING;
@@ -109,7 +109,7 @@ final class MigrationEncoder {
         }
         boolean leads = move.from().get().equals(group.primary());
         return leads || group.transferring()
-                ? MigrationPhase.MIGRATION_PHASE_HANDING_OVER
+                ? MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER
                 : MigrationPhase.MIGRATION_PHASE_LEAVING;
     }
 
@@ -128,10 +128,10 @@ final class MigrationEncoder {
         if (!group.membership().contains(to) || peer == null) {
             return MigrationPhase.MIGRATION_PHASE_WAITING;
         }
-        boolean copying = peer.copying()
+        boolean needsSnapshot = peer.needsSnapshot()
                 || target.filter(replica -> replica.snapshotBytes() > 0).isPresent();
-        if (copying) {
-            return MigrationPhase.MIGRATION_PHASE_COPYING;
+        if (needsSnapshot) {
+            return MigrationPhase.MIGRATION_PHASE_SNAPSHOT;
         }
         return to.equals(group.slowedFor())
                 ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN
@@ -141,14 +141,14 @@ final class MigrationEncoder {
     private static int percent(
             Move move, MigrationPhase phase, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         return switch (phase) {
-            case MIGRATION_PHASE_COPYING ->
+            case MIGRATION_PHASE_SNAPSHOT ->
                 target.filter(replica -> replica.snapshotBytes() > 0)
-                        .map(replica -> (int) (Math.min(1.0, (double) replica.copiedBytes() / replica.snapshotBytes())
+                        .map(replica -> (int) (Math.min(1.0, (double) replica.receivedBytes() / replica.snapshotBytes())
                                 * SNAPSHOT_PERCENT))
                         .orElse(0);
             case MIGRATION_PHASE_CATCHING_UP, MIGRATION_PHASE_SLOWING_DOWN ->
                 peer(move, report).map(peer -> caughtUp(report.get(), peer)).orElse(0);
-            case MIGRATION_PHASE_HANDING_OVER, MIGRATION_PHASE_LEAVING ->
+            case MIGRATION_PHASE_PRIMARY_TRANSFER, MIGRATION_PHASE_LEAVING ->
                 move.to().isPresent() ? 100 : 0;
             default -> 0;
         };
@@ -182,7 +182,7 @@ final class MigrationEncoder {
         if (phase == MigrationPhase.MIGRATION_PHASE_WAITING && !report.get().settled()) {
             return "waiting for another membership change of the partition";
         }
-        if (phase == MigrationPhase.MIGRATION_PHASE_COPYING
+        if (phase == MigrationPhase.MIGRATION_PHASE_SNAPSHOT
                 && target.filter(replica -> replica.snapshotBytes() == 0).isPresent()) {
             return "the snapshot transfer has not started: node " + move.to().get()
                     + " fetches its maximum number of snapshots, or its log has an error";

@@ -114,7 +114,7 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                 .setWritesPerSecond(report.writesPerSecond())
                 .setReadsPerSecond(report.readsPerSecond())
                 .setUptimeMillis(report.uptimeMillis())
-                .addAllHandOverMillis(report.primaryTransfers().stream()
+                .addAllPrimaryTransferMillis(report.primaryTransfers().stream()
                         .map(nanos -> nanos / 1e6)
                         .toList())
                 .build();

@@ -126,9 +126,9 @@ record ReplicaService(
         }
         Topology topology = view.current();
         String table = request.getTable();
-        var underWay = live.migrations(
+        var inProgress = live.migrations(
                 topology, move -> table.isEmpty() || move.partition().table().equals(table), call.deadlineNanos());
-        return underWay.thenCombine(planned.get(), (moves, waiting) -> {
+        return inProgress.thenCombine(planned.get(), (moves, waiting) -> {
             var message = ListMigrationsResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
                     .addAllMigrations(moves)
@@ -210,7 +210,7 @@ record ReplicaService(
                 topology.clusterId(),
                 topology.nodes(),
                 tables,
-                new Moves(moves.begun(), moves.underWay(), moves.ended(), false),
+                new Moves(moves.begun(), moves.inProgress(), moves.ended(), false),
                 topology.removed());
     }
 
@@ -332,7 +332,7 @@ record ReplicaService(
                     ErrorReason.MOVE_NOT_FOUND,
                     "id",
                     "there is no migration " + Long.toUnsignedString(request.getId())
-                            + "; ListMigrations returns those under way");
+                            + "; ListMigrations returns those in progress");
         }
         return commands.change(new AdminCommand.CancelMove(request.getId()), call);
     }

@@ -199,7 +199,7 @@ final class TopologyEncoder {
                 .build();
     }
 
-    /** @param migration the move under way; 0: none */
+    /** @param migration the move in progress; 0: none */
     static Partition encode(PartitionInfo partition, int wanted, long migration) {
         var message = Partition.newBuilder()
                 .setTable(partition.id().table())

@@ -5,7 +5,7 @@ import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  * One call of a streaming session that waits for its response. If two responses arrive, the first one counts.
  * Thread-safe.
  */
-final class PendingCall extends AtomicReference<PipelineAnswer> {
+final class PendingCall extends AtomicReference<PipelineResult> {
     private static final long serialVersionUID = 1L;
 
     final long id;
@@ -29,7 +29,7 @@ final class PendingCall extends AtomicReference<PipelineAnswer> {
     final transient RequestContext context;
 
     /**
-     * The field of the {@code PipelineAnswer} that takes the response; null if this node does not know the call's
+     * The field of the {@code PipelineResult} that takes the response; null if this node does not know the call's
      * request.
      */
     private final transient FieldDescriptor response;
@@ -60,7 +60,7 @@ final class PendingCall extends AtomicReference<PipelineAnswer> {
     }
 
     void respond(Message message) {
-        var reply = PipelineAnswer.newBuilder().setId(id).setField(response, message);
+        var reply = PipelineResult.newBuilder().setId(id).setField(response, message);
         if (compareAndSet(null, reply.build())) {
             recorder.done(context);
             responded.accept(this);
@@ -69,7 +69,7 @@ final class PendingCall extends AtomicReference<PipelineAnswer> {
 
     void fail(Throwable failure) {
         var problem = ApiException.of(failure);
-        var reply = PipelineAnswer.newBuilder()
+        var reply = PipelineResult.newBuilder()
                 .setId(id)
                 .setError(problem.ofRequest(context.requestId()).toCallError());
         if (compareAndSet(null, reply.build())) {

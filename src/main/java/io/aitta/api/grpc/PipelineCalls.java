@@ -13,7 +13,7 @@ import io.aitta.api.RequestRecorder;
 import io.aitta.node.config.GrpcSettings;
 import io.aitta.node.metrics.RequestMetrics;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineCall.RequestCase;
 import java.util.EnumMap;
@@ -30,7 +30,7 @@ final class PipelineCalls {
      * A method that streaming sessions can carry.
      *
      * @param request the field of a call with the method's name
-     * @param response the field of a {@code PipelineAnswer} with that name
+     * @param response the field of a {@code PipelineResult} with that name
      */
     private record Method(Rpc rpc, FieldDescriptor request, FieldDescriptor response) {}
 
@@ -57,7 +57,7 @@ final class PipelineCalls {
                         && field.getJsonName().equalsIgnoreCase(method.getName()))
                 .forEach(field -> methods.put(
                         RequestCase.forNumber(field.getNumber()),
-                        new Method(rpc, field, PipelineAnswer.getDescriptor().findFieldByName(field.getName())))));
+                        new Method(rpc, field, PipelineResult.getDescriptor().findFieldByName(field.getName())))));
     }
 
     /** Creates a pending call for a request that has arrived. Its response goes to {@code responded}, once. */

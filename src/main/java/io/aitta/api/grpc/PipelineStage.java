@@ -300,7 +300,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
                     break;
                 }
                 bytes += reply.getSerializedSize();
-                response.addAnswers(reply);
+                response.addResults(reply);
                 PendingCall call = ready.poll();
                 held--;
                 if (call.ownsId) {

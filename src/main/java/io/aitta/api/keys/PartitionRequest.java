@@ -135,8 +135,8 @@ public sealed interface PartitionRequest<R extends Message> {
         } catch (InvalidProtocolBufferException corrupt) {
             throw new IllegalStateException("an outcome does not decode", corrupt);
         }
-        if (outcome.hasRefused()) {
-            throw ApiException.rejectedByReplica(outcome.getRefused());
+        if (outcome.hasRejected()) {
+            throw ApiException.rejectedByReplica(outcome.getRejected());
         }
         return outcome;
     }

@@ -66,7 +66,7 @@ final class KeyWalk {
                         position = position.nextPartition();
                     } else {
                         position = position.after(after);
-                        partitions.giveUp(id, page.snapshot());
+                        partitions.release(id, page.snapshot());
                     }
                     return page.rows().rows();
                 });

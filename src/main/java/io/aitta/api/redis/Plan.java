@@ -36,8 +36,8 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
         }
 
         static void requireDone(Step step, Outcome outcome) {
-            if (outcome.hasRefused()) {
-                throw RedisException.of(ApiException.rejectedByReplica(outcome.getRefused()), step.operation);
+            if (outcome.hasRejected()) {
+                throw RedisException.of(ApiException.rejectedByReplica(outcome.getRejected()), step.operation);
             }
         }
     }

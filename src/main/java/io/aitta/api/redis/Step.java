@@ -29,7 +29,7 @@ final class Step {
     }
 
     boolean mayHaveWritten() {
-        return !isRead() && (problem == null ? !outcome.hasRefused() : problem.isOutcomeUnknown());
+        return !isRead() && (problem == null ? !outcome.hasRejected() : problem.isOutcomeUnknown());
     }
 
     GetOperation read() {

@@ -285,7 +285,7 @@ final class StepRunner {
 
         /** Whether the partition has rejected an inquiry because the step has used its number. */
         private static boolean wasDone(Step step) {
-            return step.outcome.getRefused().getReason().equals("SESSION_REUSED");
+            return step.outcome.getRejected().getReason().equals("SESSION_REUSED");
         }
 
         /**
@@ -317,7 +317,7 @@ final class StepRunner {
          * may have succeeded.
          */
         private void sessionIsForgotten() {
-            long notBefore = steps.get(0).outcome.getRefused().getSessionsFromMillis();
+            long notBefore = steps.get(0).outcome.getRejected().getSessionsFromMillis();
             var renewed = stamps.renewed(partition, session, notBefore);
             if (steps.stream().anyMatch(step -> step.isPerhapsDone)) {
                 var problem =
@@ -335,7 +335,7 @@ final class StepRunner {
 
         private static boolean isForgotten(Step step) {
             return step.outcome != null
-                    && SESSION_OVER.contains(step.outcome.getRefused().getReason());
+                    && SESSION_OVER.contains(step.outcome.getRejected().getReason());
         }
 
         private void fill(Step step, WriteReply response) {
@@ -349,8 +349,8 @@ final class StepRunner {
                 step.problem = unknown(unknown.message());
             } else {
                 step.outcome = outcome((WriteReply.Done) response);
-                if (PASSING.contains(step.outcome.getRefused().getReason()) || isForgotten(step)) {
-                    step.problem = notDone(step, ApiException.rejectedByReplica(step.outcome.getRefused()));
+                if (PASSING.contains(step.outcome.getRejected().getReason()) || isForgotten(step)) {
+                    step.problem = notDone(step, ApiException.rejectedByReplica(step.outcome.getRejected()));
                 }
             }
         }

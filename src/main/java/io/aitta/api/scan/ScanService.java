@@ -132,7 +132,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
         synchronized void cancel() {
             cancelled = true;
             if (!cursor.snapshot().isEmpty()) {
-                partitions.giveUp(table.id(cursor.partition()), cursor.snapshot());
+                partitions.release(table.id(cursor.partition()), cursor.snapshot());
             }
         }
 

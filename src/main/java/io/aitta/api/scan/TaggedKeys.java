@@ -60,7 +60,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
                 .thenCompose(begin -> visitAfter(null, snapshot, level, keysOnly, visitor))
                 .whenComplete((index, failure) -> {
                     if (failure != null && !snapshot.get().isEmpty()) {
-                        partitions.giveUp(partition, snapshot.get());
+                        partitions.release(partition, snapshot.get());
                     }
                 });
     }

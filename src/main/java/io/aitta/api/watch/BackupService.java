@@ -5,7 +5,7 @@ import io.aitta.api.Call;
 import io.aitta.api.ErrorReason;
 import io.aitta.api.Routing;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import java.util.Optional;
@@ -16,12 +16,12 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * Reads partitions for backups: everything as of one log index, or only the changes after an earlier one. The response
- * is a stream of pieces. The next one is read when the client has taken the last, so only one is in memory. Throws
+ * is a stream of records. The next one is read when the client has taken the last, so only one is in memory. Throws
  * {@link ApiException}.
  */
 public record BackupService(PartitionAccess partitions, Routing routing) {
-    /** The deadline applies to each piece. The client decides how long the whole stream may take. */
-    Source<BackupPiece, NotUsed> readPartition(ReadPartitionRequest request, Call call) {
+    /** The deadline applies to each record. The client decides how long the whole stream may take. */
+    Source<BackupRecord, NotUsed> readPartition(ReadPartitionRequest request, Call call) {
         var table = routing.now().table(request.getTable());
         // Unsigned: a negative number is larger than any partition count.
         if (Integer.compareUnsigned(request.getPartition(), table.partitions()) >= 0) {

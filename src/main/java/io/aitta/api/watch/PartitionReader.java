@@ -14,7 +14,7 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Event;
 import io.aitta.raft.Term;
@@ -31,24 +31,24 @@ import java.util.concurrent.CompletionStage;
  * that were acknowledged before. With an earlier position it reads only the changes since then. If some of these are no
  * longer kept, or the position belongs to another history, it scans the whole partition, from a new snapshot.
  *
- * <p>The caller asks for one piece at a time. Any thread may call {@link #close}.
+ * <p>The caller asks for one record at a time. Any thread may call {@link #close}.
  */
 final class PartitionReader {
-    /** The approximate size of a piece. It may exceed this by one row, or by the changes of one log entry. */
-    static final int PIECE_BYTES = 256 << 10;
+    /** The approximate size of a record. It may exceed this by one row, or by the changes of one log entry. */
+    static final int RECORD_BYTES = 256 << 10;
 
-    private static final int PIECE_ROWS = 8_192;
+    private static final int RECORD_ROWS = 8_192;
     /** The maximum size of the hash fields in one event, because one request restores them. A larger field is alone. */
     private static final int FIELDS_BYTES = 64 << 10;
 
     private final PartitionAccess partitions;
     private final PartitionId partition;
     private final Optional<BackupPosition> earlier;
-    private final long pieceNanos;
-    /** Pieces that were read and not returned yet. */
-    private final ArrayDeque<BackupPiece> ready = new ArrayDeque<>();
+    private final long recordNanos;
+    /** Records that were read and not returned yet. */
+    private final ArrayDeque<BackupRecord> ready = new ArrayDeque<>();
 
-    /** Null before the first piece was read. */
+    /** Null before the first record was read. */
     private BackupPosition position;
 
     private long timestampMillis;
@@ -64,17 +64,17 @@ final class PartitionReader {
     private long events;
     private boolean closed;
 
-    /** @param pieceNanos how long one piece may take to be read */
+    /** @param recordNanos how long one record may take to be read */
     PartitionReader(
-            PartitionAccess partitions, PartitionId partition, Optional<BackupPosition> earlier, long pieceNanos) {
+            PartitionAccess partitions, PartitionId partition, Optional<BackupPosition> earlier, long recordNanos) {
         this.partitions = partitions;
         this.partition = partition;
         this.earlier = earlier;
-        this.pieceNanos = pieceNanos;
+        this.recordNanos = recordNanos;
     }
 
-    /** Returns the next piece; empty after the end. */
-    CompletionStage<Optional<BackupPiece>> next() {
+    /** Returns the next record; empty after the end. */
+    CompletionStage<Optional<BackupRecord>> next() {
         if (!ready.isEmpty() || ended) {
             return CompletableFuture.completedFuture(Optional.ofNullable(ready.poll()));
         }
@@ -89,7 +89,7 @@ final class PartitionReader {
 
     private synchronized void releaseSnapshot() {
         if (!snapshot.isEmpty()) {
-            partitions.giveUp(partition, snapshot);
+            partitions.release(partition, snapshot);
             snapshot = "";
         }
     }
@@ -110,7 +110,7 @@ final class PartitionReader {
             return scanInstead();
         }
         return partitions
-                .changes(partition, after, PIECE_BYTES, snapshot, System.nanoTime() + pieceNanos)
+                .changes(partition, after, RECORD_BYTES, snapshot, System.nanoTime() + recordNanos)
                 .thenCompose(reply -> {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
@@ -143,7 +143,7 @@ final class PartitionReader {
         if (index >= position.getIndex()) {
             end();
         } else if (page.changes().entries().isEmpty()) {
-            // An empty piece shows the client that the read is still in progress.
+            // An empty record shows the client that the read is still in progress.
             add(List.of());
         }
         return true;
@@ -169,9 +169,9 @@ final class PartitionReader {
     }
 
     private CompletionStage<Void> scan() {
-        var query = new ScanQuery(KeySpan.ALL, null, next, PIECE_ROWS, PIECE_BYTES, false, snapshot, false, true);
+        var query = new ScanQuery(KeySpan.ALL, null, next, RECORD_ROWS, RECORD_BYTES, false, snapshot, false, true);
         return partitions
-                .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + pieceNanos)
+                .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenAccept(reply -> {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
@@ -241,7 +241,7 @@ final class PartitionReader {
         return event.build();
     }
 
-    // ---- pieces
+    // ---- records
 
     private void setPosition(long atIndex, long term, long atMillis) {
         position = BackupPosition.newBuilder()
@@ -260,7 +260,7 @@ final class PartitionReader {
     }
 
     private void begin(long afterIndex) {
-        ready.add(BackupPiece.newBuilder()
+        ready.add(BackupRecord.newBuilder()
                 .setBegin(BackupBegin.newBuilder()
                         .setWhole(whole)
                         .setAfterIndex(afterIndex)
@@ -271,14 +271,14 @@ final class PartitionReader {
 
     private void add(List<Event> more) {
         events += more.size();
-        ready.add(BackupPiece.newBuilder()
+        ready.add(BackupRecord.newBuilder()
                 .setEvents(BackupEvents.newBuilder().addAllEvents(more))
                 .build());
     }
 
     private void end() {
         ended = true;
-        ready.add(BackupPiece.newBuilder()
+        ready.add(BackupRecord.newBuilder()
                 .setEnd(BackupEnd.newBuilder()
                         .setPosition(position)
                         .setTimestampMillis(timestampMillis)

@@ -6,7 +6,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.text.Durations;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
@@ -36,8 +36,8 @@ abstract class AdminCliCommand extends CliCommand {
     public final Integer call() {
         try {
             return execute();
-        } catch (Refused e) {
-            throw e.kind() == Refused.Kind.NOT_FOUND ? CommandException.notFound(CommandException.describe(e)) : e;
+        } catch (Rejected e) {
+            throw e.kind() == Rejected.Kind.NOT_FOUND ? CommandException.notFound(CommandException.describe(e)) : e;
         }
     }
 

@@ -73,7 +73,7 @@ final class BackupCommand extends CommandGroup {
                         + "unfinished one and starts again."
             },
             footerHeading =
-                    "JSON: {\"directory\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"mark_millis\",\"millis\"}",
+                    "JSON: {\"directory\",\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\",\"millis\"}",
             footer = {
                 "  aitta backup create /backups/shop",
                 "  aitta backup create /backups/users --table users",
@@ -176,7 +176,7 @@ final class BackupCommand extends CommandGroup {
             name = "list",
             description = {"Lists the backups of a directory.", "This needs no cluster."},
             footerHeading =
-                    "JSON: {\"backups\":[{\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"mark_millis\"}]}",
+                    "JSON: {\"backups\":[{\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\"}]}",
             footer = "  aitta backup list /backups/shop")
     static final class ListCommand extends OfBackups {
         @Override
@@ -269,7 +269,7 @@ final class BackupCommand extends CommandGroup {
                 .put("whole_partitions", wholeFiles(files))
                 .put("events", manifest.events())
                 .put("bytes", manifest.bytes())
-                .put("mark_millis", manifest.startedMillis());
+                .put("started_millis", manifest.startedMillis());
     }
 
     /** Returns the error for a problem with files or with the cluster. The user can run the command again. */

@@ -18,7 +18,7 @@ import io.aitta.cli.tools.bench.BenchStore;
 import io.aitta.cli.tools.bench.Distribution;
 import io.aitta.cli.tools.bench.Workload;
 import io.aitta.client.AittaClient;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaTable;
 import io.aitta.proto.v1.DescribeTableRequest;
 import java.time.Duration;
@@ -54,7 +54,7 @@ import picocli.CommandLine.Option;
         JSON: {"workload","distribution","transport","table","clients","batch","multi","keys",
           "value_bytes","target","seconds","operations","operations_per_second","latency_micros":{"read":
           {"count","mean","p50","p90","p99","p99.9","p99.99","max"},..},"errors":{"read REASON":n,..},
-          "missing","conflicts","behind","unanswered"}
+          "missing","conflicts","behind","timed_out"}
         """,
         footer = {
             "  aitta bench                                   workload a for ten seconds",
@@ -264,8 +264,8 @@ final class BenchCommand extends CliCommand {
             var table = client.admin().describeTable(request.build()).getTable();
             sameAs("--partitions", partitions, table.getPartitions());
             sameAs("--replicas", replicas, table.getReplicas());
-        } catch (Refused e) {
-            if (e.kind() != Refused.Kind.NOT_FOUND) {
+        } catch (Rejected e) {
+            if (e.kind() != Rejected.Kind.NOT_FOUND) {
                 throw e;
             }
             client.admin()

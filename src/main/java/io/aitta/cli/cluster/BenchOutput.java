@@ -79,7 +79,7 @@ record BenchOutput(BenchPlan plan, String table, String transport, PrintStream e
         note(text, report.missing(), "reads found no value");
         note(text, report.conflicts(), "times a read-modify-write had to read again");
         note(text, report.behind(), "operations were due but not begun: the cluster is slower than the target");
-        note(text, report.unanswered(), "operations had no response when the run ended");
+        note(text, report.timedOut(), "operations had no response when the run ended");
         if (report.errors().isEmpty()) {
             text.append("no errors\n");
         }
@@ -114,7 +114,7 @@ record BenchOutput(BenchPlan plan, String table, String transport, PrintStream e
         return json.put("missing", report.missing())
                 .put("conflicts", report.conflicts())
                 .put("behind", report.behind())
-                .put("unanswered", report.unanswered());
+                .put("timed_out", report.timedOut());
     }
 
     private static void put(ObjectNode json, Latencies latencies) {

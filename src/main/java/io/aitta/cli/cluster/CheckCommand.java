@@ -42,12 +42,12 @@ import picocli.CommandLine.Option;
                     + "The other nodes in --endpoints are then asked.",
             "--deep also compares the data of all replicas, by a checksum at the same log index, while "
                     + "clients go on. Replicas are read one after the other, limited by "
-                    + "aitta.replica.copy-bandwidth. The exit code is 1 if replicas differ or cannot be compared."
+                    + "aitta.replica.snapshot-bandwidth. The exit code is 1 if replicas differ or cannot be compared."
         },
         footerHeading =
                 """
         JSON: {"verdict","epoch","partitions","replicas","findings":[{"severity","check","message",..}],
-              "findings_left_out","nodes":[{"node","answered","epoch","clock_ahead_millis","disks":[..]}]}
+              "findings_left_out","nodes":[{"node","responded","epoch","clock_ahead_millis","disks":[..]}]}
               with --deep also "deep":{"partitions","equal","different","not_compared","problems":[..]}
         """,
         footer = {
@@ -168,7 +168,7 @@ final class CheckCommand extends CliCommand {
 
     private static ObjectNode json(NodeVitals node) {
         String response = ",epoch,clock_ahead_millis,clock_uncertainty_millis,disks";
-        return Json.of(node, "node,answered" + (node.getAnswered() ? response : ""));
+        return Json.of(node, "node,responded" + (node.getResponded() ? response : ""));
     }
 
     private static String severity(CheckFinding finding) {

@@ -35,7 +35,7 @@ import picocli.CommandLine.Option;
                "failures_per_second","read_p50_millis","read_p99_millis","write_p50_millis","write_p99_millis"},
                "tables":[{"table","partitions","replicas_wanted","traffic":{..},"store_bytes",
                "without_primary","under_replicated","replicas_down","max_lag"}],
-               "nodes":[{"node","state","answered","primaries","secondaries","learners","traffic":{..},
+               "nodes":[{"node","state","responded","primaries","secondaries","learners","traffic":{..},
                "keys_read_per_second","operations_per_second","store_bytes","journal_bytes","disk_bytes",
                "disk_free_bytes","uptime_millis","replicas_down","max_lag","requests_in_flight",
                "tables":[{"table","traffic":{..},"store_bytes"}]}],"minority_warning"};
@@ -95,13 +95,13 @@ final class InfoCommand extends AdminCliCommand {
 
     /** Returns a cell that is empty if the node did not respond. */
     private static Function<NodeStatus, Object> responded(Function<NodeStatus, Object> cell) {
-        return node -> node.getAnswered() ? cell.apply(node) : "";
+        return node -> node.getResponded() ? cell.apply(node) : "";
     }
 
     private static String summary(GetInfoResponse info) {
         Traffic all = info.getTraffic();
         long responded =
-                info.getNodesList().stream().filter(NodeStatus::getAnswered).count();
+                info.getNodesList().stream().filter(NodeStatus::getResponded).count();
         return "epoch " + info.getEpoch() + ", " + responded + " of " + info.getNodesCount() + " nodes responded, "
                 + rate(all.getReadsPerSecond()) + " reads/s, " + rate(all.getWritesPerSecond()) + " writes/s, "
                 + rate(all.getFailuresPerSecond()) + " failed/s";

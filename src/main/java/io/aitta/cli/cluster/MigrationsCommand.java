@@ -16,17 +16,17 @@ import picocli.CommandLine.Option;
         name = "migrations",
         description = {
             "Lists moves of replicas, with their progress.",
-            "The phases are waiting, copying, catching up, slowing down (catching up while writes are "
-                    + "throttled), handing over (the primary is transferred), leaving (the old replica is deleted) "
-                    + "and taking back (the move is being cancelled); at the end done, cancelled or failed. With "
+            "The phases are waiting, snapshot, catching up, slowing down (catching up while writes are "
+                    + "throttled), primary transfer, leaving (the old replica is deleted) "
+                    + "and rolling back (the move is being cancelled); at the end done, cancelled or failed. With "
                     + "--table, only the moves of that table are listed."
         },
         footerHeading =
                 """
         JSON: {"epoch","migrations":[{"id","table","partition","from","to","learner","cause":"repair"|
-               "ordered"|"fill"|"drain"|"excess"|"zone"|"balance","phase":"waiting"|"copying"|
-               "catching_up"|"slowing_down"|"handing_over"|"leaving"|"taking_back"|"done"|"cancelled"|
-               "failed","percent","lag","copied_bytes","copy_bytes","message","begun_millis",
+               "manual"|"fill"|"drain"|"excess"|"zone"|"balance","phase":"waiting"|"snapshot"|
+               "catching_up"|"slowing_down"|"primary_transfer"|"leaving"|"rolling_back"|"done"|"cancelled"|
+               "failed","percent","lag","received_bytes","snapshot_bytes","message","started_millis",
                "ended_millis"}],"planned","balancing_paused","space_shortages":[..]}; from is "" if a
                replica is added, to if one is removed; with --follow a line for each change
         """,
@@ -63,9 +63,9 @@ final class MigrationsCommand extends AdminCliCommand {
 
     private static String text(ListMigrationsResponse response) {
         var ended = MovesReport.ended(response);
-        var underWay = MovesReport.underWay(response);
+        var inProgress = MovesReport.inProgress(response);
         return (ended.isEmpty() ? "" : MovesReport.results(ended) + "\n")
-                + (underWay.isEmpty() ? "" : MovesReport.progress(underWay))
+                + (inProgress.isEmpty() ? "" : MovesReport.progress(inProgress))
                 + MovesReport.summary(response) + "\n";
     }
 

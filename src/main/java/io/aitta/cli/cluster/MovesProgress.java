@@ -42,12 +42,12 @@ final class MovesProgress {
      */
     void update(String now, ListMigrationsResponse response) {
         List<Migration> over = newlyEnded(response);
-        List<Migration> underWay = MovesReport.underWay(response);
+        List<Migration> inProgress = MovesReport.inProgress(response);
         if (terminal) {
-            repaint(now, over, underWay);
+            repaint(now, over, inProgress);
         } else {
             over.forEach(migration -> to.println(MovesReport.line(migration)));
-            underWay.forEach(this::printIfNew);
+            inProgress.forEach(this::printIfNew);
             if (!now.equals(headline)) {
                 headline = now;
                 to.println(now);
@@ -72,15 +72,15 @@ final class MovesProgress {
         }
     }
 
-    private void repaint(String now, List<Migration> over, List<Migration> underWay) {
+    private void repaint(String now, List<Migration> over, List<Migration> inProgress) {
         var text = new StringBuilder();
         over.forEach(migration -> text.append(MovesReport.line(migration)).append('\n'));
         var block = new StringBuilder(now).append('\n');
-        if (!underWay.isEmpty()) {
-            block.append(MovesReport.progress(underWay.subList(0, Math.min(MAX_ROWS, underWay.size()))));
+        if (!inProgress.isEmpty()) {
+            block.append(MovesReport.progress(inProgress.subList(0, Math.min(MAX_ROWS, inProgress.size()))));
         }
-        if (underWay.size() > MAX_ROWS) {
-            block.append("and ").append(underWay.size() - MAX_ROWS).append(" more\n");
+        if (inProgress.size() > MAX_ROWS) {
+            block.append("and ").append(inProgress.size() - MAX_ROWS).append(" more\n");
         }
         to.print(ProgressLines.over(painted, text.append(block).toString()));
         painted = ProgressLines.lines(block.toString());

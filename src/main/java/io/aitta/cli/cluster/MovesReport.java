@@ -34,7 +34,7 @@ final class MovesReport {
         };
     }
 
-    static List<Migration> underWay(ListMigrationsResponse response) {
+    static List<Migration> inProgress(ListMigrationsResponse response) {
         return response.getMigrationsList().stream().filter(m -> !isOver(m)).toList();
     }
 
@@ -44,13 +44,13 @@ final class MovesReport {
 
     /** Returns whether no migration is running or waiting. False if the orchestrator did not respond. */
     static boolean isQuiet(ListMigrationsResponse response) {
-        return underWay(response).isEmpty() && response.hasPlanned() && response.getPlanned() == 0;
+        return inProgress(response).isEmpty() && response.hasPlanned() && response.getPlanned() == 0;
     }
 
     /** Returns the number of migrations, in one line. */
     static String summary(ListMigrationsResponse response) {
-        int underWay = underWay(response).size();
-        return (underWay == 0 ? "nothing is being moved" : Values.counted(underWay, "move") + " under way")
+        int inProgress = inProgress(response).size();
+        return (inProgress == 0 ? "nothing is being moved" : Values.counted(inProgress, "move") + " in progress")
                 + (response.getPlanned() > 0 ? ", " + response.getPlanned() + " more planned" : "")
                 + (response.hasPlanned() ? "" : ", and planned moves are unknown")
                 + (response.getBalancingPaused() ? "; balancing is paused" : "")
@@ -77,7 +77,7 @@ final class MovesReport {
     static String results(List<Migration> migrations) {
         return described()
                         .column("RESULT", MovesReport::phase)
-                        .column("BEGUN (UTC)", migration -> when(migration.getBegunMillis()))
+                        .column("STARTED (UTC)", migration -> when(migration.getStartedMillis()))
                         .column("TOOK", MovesReport::took)
                         .of(migrations)
                 + messages(migrations);
@@ -109,7 +109,7 @@ final class MovesReport {
             if (migration.getLag() > 0) {
                 line.append(", lag ").append(migration.getLag());
             }
-            if (migration.getCopyBytes() > 0) {
+            if (migration.getSnapshotBytes() > 0) {
                 line.append(", ").append(copied(migration));
             }
         }
@@ -144,9 +144,9 @@ final class MovesReport {
     }
 
     private static String copied(Migration migration) {
-        return migration.getCopyBytes() == 0
+        return migration.getSnapshotBytes() == 0
                 ? ""
-                : ByteSizes.about(migration.getCopiedBytes()) + " of " + ByteSizes.about(migration.getCopyBytes());
+                : ByteSizes.about(migration.getReceivedBytes()) + " of " + ByteSizes.about(migration.getSnapshotBytes());
     }
 
     static String when(long millis) {
@@ -154,7 +154,7 @@ final class MovesReport {
     }
 
     private static String took(Migration migration) {
-        long millis = Math.max(0, migration.getEndedMillis() - migration.getBegunMillis());
+        long millis = Math.max(0, migration.getEndedMillis() - migration.getStartedMillis());
         // Times of ten seconds or more are shown without milliseconds.
         return Durations.shown(Duration.ofMillis(millis < 10_000 ? millis : millis / 1_000 * 1_000));
     }

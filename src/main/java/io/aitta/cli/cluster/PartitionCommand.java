@@ -36,7 +36,7 @@ final class PartitionCommand extends CommandGroup {
                 "--live asks the nodes for the present state. A partition is active, slowdown (writes are "
                         + "throttled while a replica catches up), stuck (the primary is being transferred) or no "
                         + "primary. LOG INDEX is the last one of the primary. Other replicas are shown with their lag "
-                        + "in log entries, such as 'n3 -12', or as silent (the node did not respond), failed, copying "
+                        + "in log entries, such as 'n3 -12', or as silent (the node did not respond), failed, snapshot "
                         + "or restored (its disk was reset to an older state). Learners are in brackets."
             },
             footerHeading =
@@ -45,7 +45,7 @@ final class PartitionCommand extends CommandGroup {
                    "replicas":[{"node","role":"primary"|"secondary"|"learner"}],
                    "replicas_wanted","migration"}]}, migration 0: none; with --live also
                    "state":"active"|"slowdown"|"stuck"|"no_primary" and for each replica
-                   "known","term","log_index","applied_index","lag","failed","copying","put_back"
+                   "known","term","log_index","applied_index","lag","failed","receiving_snapshot","restored"
             """,
             footer = {
                 "  aitta partition list",

@@ -169,7 +169,7 @@ final class TopologyReport {
                 .orElse(0);
     }
 
-    /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 copying}. Learners are in brackets. */
+    /** Lists replicas with their lag, such as {@code n2, n3 -12, n4 snapshot}. Learners are in brackets. */
     private static String others(Partition partition) {
         return partition.getReplicasList().stream()
                 .filter(replica -> replica.getRole() != Role.ROLE_PRIMARY)
@@ -196,7 +196,7 @@ final class TopologyReport {
         if (state.getFailed()) {
             return "failed";
         }
-        return state.getPutBack() ? "restored" : state.getCopying() ? "copying" : "ok";
+        return state.getRestored() ? "restored" : state.getReceivingSnapshot() ? "snapshot" : "ok";
     }
 
     static String state(Partition partition) {

@@ -2,7 +2,7 @@ package io.aitta.cli.command;
 
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 
 /** The exit statuses of all commands. A higher number is worse. A command with many results returns the highest. */
 public final class ExitStatus {
@@ -24,7 +24,7 @@ public final class ExitStatus {
         if (failure instanceof OutcomeUnknown) {
             return OUTCOME_UNKNOWN;
         }
-        return failure instanceof Refused rejected && rejected.kind() == Refused.Kind.BAD_INPUT
+        return failure instanceof Rejected rejected && rejected.kind() == Rejected.Kind.BAD_INPUT
                 ? BAD_INPUT
                 : REJECTED_OR_UNAVAILABLE;
     }

@@ -38,14 +38,14 @@ final class KeyReport {
             Function<String, AittaFuture<T>> call,
             BiConsumer<String, T> responded,
             BiConsumer<String, AittaException> failed) {
-        var underWay = new ArrayDeque<AittaFuture<T>>();
+        var inProgress = new ArrayDeque<AittaFuture<T>>();
         int asked = 0;
         for (String key : keys) {
-            while (asked < keys.size() && underWay.size() < IN_FLIGHT) {
-                underWay.add(call.apply(keys.get(asked++)));
+            while (asked < keys.size() && inProgress.size() < IN_FLIGHT) {
+                inProgress.add(call.apply(keys.get(asked++)));
             }
             try {
-                responded.accept(key, underWay.remove().await());
+                responded.accept(key, inProgress.remove().await());
             } catch (AittaException failure) {
                 if (Thread.currentThread().isInterrupted()) {
                     throw failure; // Ctrl-C at a prompt aborts the command, not only the wait for this key
@@ -70,7 +70,7 @@ final class KeyReport {
     private static ObjectNode error(AittaException failure) {
         String kind = failure instanceof OutcomeUnknown
                 ? "outcome_unknown"
-                : failure instanceof Unavailable ? "unavailable" : "refused";
+                : failure instanceof Unavailable ? "unavailable" : "rejected";
         return Json.object().put("kind", kind).put("reason", failure.reason()).put("message", failure.getMessage());
     }
 

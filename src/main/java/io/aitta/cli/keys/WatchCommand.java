@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
         footerHeading =
                 """
         JSON: a line for each change: {"kind","key","key_encoding","value","encoding","version","expires_at_millis",
-          "to","ordered_at_millis","partition","index","token"}, those that apply
+          "to","timestamp_millis","partition","index","token"}, those that apply
         """,
         footer = {
             "  aitta watch                              all of the table",
@@ -77,7 +77,7 @@ final class WatchCommand extends CliCommand {
             boolean rejected = false;
             try {
                 follow(feed);
-            } catch (AittaException.Refused e) {
+            } catch (AittaException.Rejected e) {
                 rejected = true;
                 throw e;
             } finally {
@@ -87,7 +87,7 @@ final class WatchCommand extends CliCommand {
                 }
             }
             return ExitStatus.DONE;
-        } catch (AittaException.Refused e) {
+        } catch (AittaException.Rejected e) {
             ByteString oldest = e.oldestToken();
             throw oldest.isEmpty()
                     ? e
@@ -138,7 +138,7 @@ final class WatchCommand extends CliCommand {
         if (change.kind() == Change.Kind.RANGE_DELETED) {
             Values.putKey(json, "to", change.to());
         }
-        return json.put("ordered_at_millis", change.orderedAt().toEpochMilli())
+        return json.put("timestamp_millis", change.timestamp().toEpochMilli())
                 .put("partition", change.partition())
                 .put("index", change.index())
                 .put("token", Values.ofToken(after));

@@ -52,8 +52,8 @@ public final class Json {
             entry("Replica", "node,role"),
             entry(
                     "Migration",
-                    "id,table,partition,from,to,learner,cause,phase,percent,lag,copied_bytes,copy_bytes,message,"
-                            + "begun_millis,ended_millis"),
+                    "id,table,partition,from,to,learner,cause,phase,percent,lag,received_bytes,snapshot_bytes,message,"
+                            + "started_millis,ended_millis"),
             entry("PlannedMove", "table,partition,from,to,learner,cause"),
             entry("GetSlowLogResponse", "threshold_millis,requests,silent_nodes"));
 

@@ -6,8 +6,8 @@ import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
-import io.aitta.client.AittaException.Refused.Kind;
+import io.aitta.client.AittaException.Rejected;
+import io.aitta.client.AittaException.Rejected.Kind;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
@@ -60,7 +60,7 @@ public final class Failures {
         Kind kind = rejectionKind(code);
         if (kind != null) {
             Duration pause = retryAfter == null && TEMPORARY.contains(reason) ? Duration.ZERO : retryAfter;
-            return new Refused(kind, reason, said, pause, error.getMetadataMap(), cause);
+            return new Rejected(kind, reason, said, pause, error.getMetadataMap(), cause);
         }
         boolean isLate = code == Status.Code.DEADLINE_EXCEEDED;
         String nodeSaid = isLate && said.startsWith("CallOptions deadline")
@@ -76,7 +76,7 @@ public final class Failures {
         return new OutcomeUnknown(
                 nodeSaid,
                 isForgotten
-                        ? new Refused(Kind.PRECONDITION, "SESSION_EXPIRED", said, null, error.getMetadataMap(), cause)
+                        ? new Rejected(Kind.PRECONDITION, "SESSION_EXPIRED", said, null, error.getMetadataMap(), cause)
                         : cause);
     }
 
@@ -120,8 +120,8 @@ public final class Failures {
     public static AittaException of(KeyError error) {
         String message = error.getMessage().isEmpty() ? error.getReason() : error.getMessage();
         return switch (error.getKind()) {
-            case KIND_REFUSED ->
-                new Refused(
+            case KIND_REJECTED ->
+                new Rejected(
                         kindOf(error.getReason()),
                         error.getReason(),
                         message,

@@ -3,7 +3,7 @@ package io.aitta.client.transport;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.proto.v1.KvGrpc;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import io.grpc.MethodDescriptor;
 import java.util.Map;
@@ -15,7 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * @param consistency null for a write, and so is {@code maxStaleness}
  * @param call the field of {@link PipelineCall} for the request, which has the name of the method; null if the method
  *     cannot be used in streaming sessions
- * @param response the field of {@link PipelineAnswer} for the response; null if {@code call} is null
+ * @param response the field of {@link PipelineResult} for the response; null if {@code call} is null
  */
 public record KvMethod(
         ProtoField header,
@@ -49,7 +49,7 @@ public record KvMethod(
                 request.getDescriptorForType().findFieldByName("max_staleness_millis"),
                 ProtoField.of(prototype(method.getResponseMarshaller()), "header"),
                 ProtoField.of(PipelineCall.getDefaultInstance(), name),
-                ProtoField.of(PipelineAnswer.getDefaultInstance(), name));
+                ProtoField.of(PipelineResult.getDefaultInstance(), name));
     }
 
     private static Message prototype(MethodDescriptor.Marshaller<?> marshaller) {

@@ -1,10 +1,10 @@
 package io.aitta.client.transport;
 
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.KvGrpc;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
 import io.grpc.CallOptions;
@@ -71,8 +71,8 @@ final class NodePipeline {
     void submit(PipelinedCall<?, ?> call) {
         if (waitingCount.incrementAndGet() > MAX_WAITING) {
             waitingCount.decrementAndGet();
-            call.completeExceptionally(new Refused(
-                    Refused.Kind.EXHAUSTED,
+            call.completeExceptionally(new Rejected(
+                    Rejected.Kind.EXHAUSTED,
                     "OVERLOADED",
                     MAX_WAITING + " calls to node " + node + " are already waiting to be sent",
                     Duration.ofMillis(50),
@@ -275,7 +275,7 @@ final class NodePipeline {
             List<NodePipeline> gathering = new ArrayList<>(4);
             GATHERING.set(gathering);
             try {
-                for (PipelineAnswer response : message.getAnswersList()) {
+                for (PipelineResult response : message.getResultsList()) {
                     PipelinedCall<?, ?> call = calls.remove(response.getId());
                     if (call != null) {
                         call.responded(response);

@@ -5,7 +5,7 @@ import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import java.util.concurrent.CompletableFuture;
 
@@ -44,7 +44,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
 
     /** The reply's field for a method has the response type of that method, so that the cast is safe. */
     @SuppressWarnings("unchecked")
-    void responded(PipelineAnswer response) {
+    void responded(PipelineResult response) {
         if (response.getResponseCase().getNumber() == method.response().number()) {
             complete((R) method.response().get(response));
         } else if (response.hasError()) {

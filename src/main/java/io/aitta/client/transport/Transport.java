@@ -104,7 +104,7 @@ public final class Transport implements AutoCloseable {
     /** Tells within a second whether a node responds. Does not block, and never fails. */
     public CompletionStage<Boolean> ping(Endpoint node) {
         return callAlone(node, HEALTH_CHECK, Empty.getDefaultInstance(), PING_TIMEOUT, false)
-                .handle((response, failure) -> failure == null || failure instanceof AittaException.Refused);
+                .handle((response, failure) -> failure == null || failure instanceof AittaException.Rejected);
     }
 
     private <Q, R> CompletionStage<R> callAlone(

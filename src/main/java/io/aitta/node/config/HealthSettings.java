@@ -8,11 +8,11 @@ import java.time.Duration;
  * @param slowFsync a disk whose fsync is faster is never called slow
  * @param removeAfter a member that is unreachable for this time is removed from the Pekko cluster
  * @param hungAfter the node is not alive if a disk does not respond for this time
- * @param leastSpaceBytes the node is not ready if a disk has less free space
- * @param reserveBytes writes that add data are rejected if a disk has less free space; at least {@code leastSpaceBytes}
+ * @param minFreeBytes the node is not ready if a disk has less free space
+ * @param reserveBytes writes that add data are rejected if a disk has less free space; at least {@code minFreeBytes}
  */
 public record HealthSettings(
-        Duration slowFsync, Duration removeAfter, Duration hungAfter, long leastSpaceBytes, long reserveBytes) {
+        Duration slowFsync, Duration removeAfter, Duration hungAfter, long minFreeBytes, long reserveBytes) {
     public static HealthSettings read(Settings settings) {
         var section = settings.section("aitta.health");
         Duration longest = Duration.ofHours(1);
@@ -20,10 +20,10 @@ public record HealthSettings(
                 section.duration("slow-fsync", Duration.ofMillis(1), longest),
                 section.duration("remove-after", Duration.ofSeconds(1), longest),
                 section.duration("hung-after", Duration.ofMillis(100), longest),
-                section.bytes("least-space", 0, Integer.MAX_VALUE),
+                section.bytes("min-free-space", 0, Integer.MAX_VALUE),
                 section.bytes("reserve", 0, Integer.MAX_VALUE));
         section.require(
-                health.leastSpaceBytes <= health.reserveBytes, "reserve", "no less than aitta.health.least-space");
+                health.minFreeBytes <= health.reserveBytes, "reserve", "no less than aitta.health.min-free-space");
         return health;
     }
 }

@@ -36,7 +36,7 @@ public final class ArteryConnections {
     }
 
     /**
-     * Aborts the outbound connections to another actor system. The next message opens a new one. Ordinary messages that are under way
+     * Aborts the outbound connections to another actor system. The next message opens a new one. Ordinary messages that are in progress
      * are lost; Pekko resends its system messages. Never blocks.
      */
     public void reopen(String address) {

@@ -19,7 +19,7 @@ public final class JournalMetrics {
                 .description("Time to write and commit a transaction of the journal, without the fsync")
                 .serviceLevelObjectives(Latency.bounds())
                 .register(registry);
-        fsync = Timer.builder("aitta.journal.force.duration")
+        fsync = Timer.builder("aitta.journal.fsync.duration")
                 .description("Time to fsync a transaction of the journal")
                 .serviceLevelObjectives(Latency.bounds())
                 .register(registry);

@@ -37,11 +37,11 @@ public final class ReplicaMetrics {
         elections = Counter.builder("aitta.elections.won")
                 .description("Elections won by replicas of this node, primary transfers included")
                 .register(registry);
-        primaryTransfers = Timer.builder("aitta.primary.hand.over.duration")
+        primaryTransfers = Timer.builder("aitta.primary.transfer.duration")
                 .description("Time that requests waited for the new primary during a primary transfer from this node")
                 .serviceLevelObjectives(Latency.bounds())
                 .register(registry);
-        snapshotsInstalled = Counter.builder("aitta.full.copies")
+        snapshotsInstalled = Counter.builder("aitta.snapshots.installed")
                 .description("Snapshots that replicas of this node have installed")
                 .register(registry);
         failures = Counter.builder("aitta.binlog.failures")
@@ -82,7 +82,7 @@ public final class ReplicaMetrics {
     }
 
     /** Records how long requests waited for the new primary. */
-    public void handedOver(long nanos) {
+    public void primaryTransferred(long nanos) {
         primaryTransfers.record(nanos, TimeUnit.NANOSECONDS);
     }
 

@@ -18,7 +18,7 @@ public final class DiskBudget {
 
     public DiskBudget(DiskCapacity capacity, Topology topology) {
         this.capacity = capacity;
-        for (Move move : topology.moves().underWay()) {
+        for (Move move : topology.moves().inProgress()) {
             move.to().ifPresent(to -> reserve(move.partition(), to));
         }
     }

@@ -20,13 +20,13 @@ import java.util.Set;
 final class DrainFeasibility {
     private final Topology topology;
     private final PlanNodes nodes;
-    private final Map<PartitionId, Move> underWay;
+    private final Map<PartitionId, Move> inProgress;
 
     /** @param up nodes that can be reached now; of the others, only those that were declared lost count as lost */
     DrainFeasibility(Topology topology, Set<NodeId> up) {
         this.topology = topology;
         nodes = new PlanNodes(topology, new Planner.Conditions(up, Set.of()));
-        underWay = topology.moves().byPartition();
+        inProgress = topology.moves().byPartition();
     }
 
     /** The replicas that can no longer be placed in {@code after}. Reports the worst case of the first table. */
@@ -81,7 +81,7 @@ final class DrainFeasibility {
     }
 
     private ProjectedPartition holding(TableInfo table, PartitionInfo partition) {
-        return ProjectedPartition.of(partition, underWay.get(partition.id()), table.replicasWantedOf(partition), nodes);
+        return ProjectedPartition.of(partition, inProgress.get(partition.id()), table.replicasWantedOf(partition), nodes);
     }
 
     private UnmovableReplicas ofVoters(TableInfo table, ProjectedPartition holding) {

@@ -68,9 +68,9 @@ public final class Planner {
      */
     public static Plan plan(Topology topology, Conditions conditions) {
         var nodes = new PlanNodes(topology, conditions);
-        Map<PartitionId, Move> underWay = topology.moves().byPartition();
+        Map<PartitionId, Move> inProgress = topology.moves().byPartition();
         List<TablePlan> tables = topology.tables().stream()
-                .map(table -> new TablePlan(topology, table, underWay, nodes))
+                .map(table -> new TablePlan(topology, table, inProgress, nodes))
                 .toList();
         tables.forEach(TablePlan::planMoves);
         if (tables.stream().allMatch(TablePlan::isQuiet) && tables.stream().anyMatch(TablePlan::isBalanced)) {

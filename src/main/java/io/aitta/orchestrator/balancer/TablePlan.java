@@ -23,13 +23,13 @@ final class TablePlan {
     private boolean settled;
 
     /** Also adds the table's voters to what the nodes carry. */
-    TablePlan(Topology topology, TableInfo table, Map<PartitionId, Move> underWay, PlanNodes nodes) {
+    TablePlan(Topology topology, TableInfo table, Map<PartitionId, Move> inProgress, PlanNodes nodes) {
         this.table = table;
         this.nodes = nodes;
         balancing = table.balanceDue() && !topology.moves().balancingPaused();
         for (PartitionInfo partition : topology.partitionsOf(table.name())) {
             int wanted = table.replicasWantedOf(partition);
-            var holding = ProjectedPartition.of(partition, underWay.get(partition.id()), wanted, nodes);
+            var holding = ProjectedPartition.of(partition, inProgress.get(partition.id()), wanted, nodes);
             holding.voters().forEach(node -> nodes.carryMore(node, 1));
             holdings.add(holding);
         }

@@ -33,14 +33,14 @@ final class MembershipAudit {
     private record Check(List<ReplicaInfo> replicas, Epoch epoch, long sinceNanos) {}
 
     private final Set<PartitionId> waiting = new LinkedHashSet<>();
-    private final Map<PartitionId, Check> underWay = new LinkedHashMap<>();
+    private final Map<PartitionId, Check> inProgress = new LinkedHashMap<>();
     private Set<PartitionId> moving = Set.of();
     private boolean hasBegun;
     private List<Preference> promoted = new ArrayList<>();
     private List<PlannedMove> missing = new ArrayList<>();
 
     Set<PartitionId> watched() {
-        return underWay.keySet();
+        return inProgress.keySet();
     }
 
     /** Learners that are voters in their groups. */
@@ -68,24 +68,24 @@ final class MembershipAudit {
         moving.stream().filter(partition -> !nowMoving.contains(partition)).forEach(waiting::add);
         moving = Set.copyOf(nowMoving);
         requeueSilent(now.nowNanos());
-        while (underWay.size() < AT_ONCE && !waiting.isEmpty()) {
+        while (inProgress.size() < AT_ONCE && !waiting.isEmpty()) {
             PartitionId next = waiting.iterator().next();
             waiting.remove(next);
             topology.partition(next)
                     .ifPresent(partition ->
-                            underWay.put(next, new Check(partition.replicas(), topology.epoch(), now.nowNanos())));
+                            inProgress.put(next, new Check(partition.replicas(), topology.epoch(), now.nowNanos())));
         }
-        for (PartitionId id : new ArrayList<>(underWay.keySet())) {
+        for (PartitionId id : new ArrayList<>(inProgress.keySet())) {
             check(id, now);
         }
     }
 
     private void requeueSilent(long now) {
-        List<PartitionId> silent = underWay.entrySet().stream()
+        List<PartitionId> silent = inProgress.entrySet().stream()
                 .filter(check -> now - check.getValue().sinceNanos >= TIMEOUT_NANOS)
                 .map(Map.Entry::getKey)
                 .toList();
-        silent.forEach(underWay::remove);
+        silent.forEach(inProgress::remove);
         waiting.addAll(silent);
     }
 
@@ -94,19 +94,19 @@ final class MembershipAudit {
         PartitionReport report = now.report(id);
         if (partition == null || moving.contains(id)) {
             // The partition is checked again when the move has finished.
-            underWay.remove(id);
+            inProgress.remove(id);
             return;
         }
-        Check check = underWay.get(id);
+        Check check = inProgress.get(id);
         if (!sameMembers(check.replicas, partition.replicas()) || partition.recovering()) {
-            underWay.put(id, new Check(partition.replicas(), now.topology().epoch(), check.sinceNanos));
+            inProgress.put(id, new Check(partition.replicas(), now.topology().epoch(), check.sinceNanos));
         } else if (report != null
                 && !check.epoch.isNewerThan(report.epoch())
                 && report.serving()
                 && !report.transferring()
                 && report.settled()
                 && isRight(partition, report, now)) {
-            underWay.remove(id);
+            inProgress.remove(id);
         }
     }
 

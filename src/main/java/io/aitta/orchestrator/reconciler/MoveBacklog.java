@@ -50,7 +50,7 @@ final class MoveBacklog {
             long lastCancelled) {}
 
     /** The number of moves that have begun and that are in progress. */
-    private record Progress(long begun, int underWay) {}
+    private record Progress(long begun, int inProgress) {}
 
     private PlanInputs planInputs;
     private Progress plannedAt;
@@ -78,8 +78,8 @@ final class MoveBacklog {
                 sum(topology, PartitionInfo::replicasWanted),
                 sum(topology, partition -> partition.keepsLearners() ? 1 : 0),
                 lastCancelled(topology.moves()));
-        Map<PartitionId, Move> underWay = topology.moves().byPartition();
-        waiting.removeIf(planned -> underWay.containsKey(planned.partition()) || !fits(planned, topology));
+        Map<PartitionId, Move> inProgress = topology.moves().byPartition();
+        waiting.removeIf(planned -> inProgress.containsKey(planned.partition()) || !fits(planned, topology));
         var budget = new DiskBudget(now.capacity(), topology);
         boolean isNew = !present.equals(planInputs) || !progress(topology).equals(plannedAt);
         // The plan counts as exhausted even if moves still wait for a node, so that they do not delay other partitions.
@@ -117,7 +117,7 @@ final class MoveBacklog {
 
     private static Progress progress(Topology topology) {
         return new Progress(
-                topology.moves().begun(), topology.moves().underWay().size());
+                topology.moves().begun(), topology.moves().inProgress().size());
     }
 
     private static long lastCancelled(Moves moves) {
@@ -166,7 +166,7 @@ final class MoveBacklog {
                 .filter(TableInfo::balanceDue)
                 .map(TableInfo::name)
                 .filter(table -> !plan.unbalanced().contains(table)
-                        && topology.moves().underWay().stream()
+                        && topology.moves().inProgress().stream()
                                 .noneMatch(move -> move.partition().table().equals(table)))
                 .toList();
     }
@@ -181,7 +181,7 @@ final class MoveBacklog {
         var budget = new DiskBudget(now.capacity(), topology);
         var load = new HashMap<NodeId, Integer>();
         int active = 0;
-        for (Move move : topology.moves().underWay()) {
+        for (Move move : topology.moves().inProgress()) {
             if (topology.partition(move.partition()).filter(times::isMajorityUp).isPresent()) {
                 active++;
                 count(load, move.to().stream().toList());
@@ -193,8 +193,8 @@ final class MoveBacklog {
         for (PlannedMove planned : waiting) {
             var nodes = new ArrayList<>(planned.to().stream().toList());
             planned.from().filter(times::isUp).ifPresent(nodes::add);
-            boolean hasCapacity = active + begun.size() < settings.movesAtOnce()
-                    && nodes.stream().allMatch(node -> load.getOrDefault(node, 0) < settings.movesOfNode());
+            boolean hasCapacity = active + begun.size() < settings.maxMoves()
+                    && nodes.stream().allMatch(node -> load.getOrDefault(node, 0) < settings.maxMovesPerNode());
             boolean mustWait = doRepairsWait && planned.cause() == Cause.BALANCE;
             if (hasCapacity && !mustWait && canBegin(planned, topology, times) && budget.fits(planned)) {
                 begun.add(planned);

@@ -53,7 +53,7 @@ final class MoveDriver {
         promoted = new ArrayList<>();
         cancels = new ArrayList<>();
         var ids = new HashSet<Long>();
-        for (Move move : now.topology().moves().underWay()) {
+        for (Move move : now.topology().moves().inProgress()) {
             ids.add(move.id());
             drive(move, now.topology().partition(move.partition()).orElseThrow(), now);
         }
@@ -130,7 +130,7 @@ final class MoveDriver {
             return times.awayFor(to) > settings.targetTimeoutNanos() ? isAway(to) : "";
         }
         // The removal of a surplus replica must not delay the repair of lost ones.
-        boolean isManual = move.cause() == Move.Cause.ORDERED;
+        boolean isManual = move.cause() == Move.Cause.MANUAL;
         boolean isThere = move.from()
                 .filter(from -> times.isUp(from) && partition.voters().contains(from))
                 .isPresent();
@@ -179,7 +179,7 @@ final class MoveDriver {
                 && move.to()
                         .filter(report.membership()::isLearner)
                         .map(report.peers()::get)
-                        .filter(peer -> peer.reachable() && !peer.copying() && !peer.caughtUp())
+                        .filter(peer -> peer.reachable() && !peer.needsSnapshot() && !peer.caughtUp())
                         .filter(peer -> peer.match().isAfter(LogIndex.ZERO))
                         .isPresent();
         if (!isLagging) {

@@ -47,7 +47,7 @@ public final class MoveSteps {
         /**
          * There is nothing to do yet.
          *
-         * @param why the reason in a few words for operators, such as "copying"
+         * @param why the reason in a few words for operators, such as "receiving a snapshot"
          */
         record Wait(String why) implements Next {}
     }
@@ -101,8 +101,8 @@ public final class MoveSteps {
         GroupStatus.Peer peer = report.peers().get(to);
         if (peer == null || !peer.reachable()) {
             return Optional.of(new Next.Wait("waiting for " + to));
-        } else if (peer.copying()) {
-            return Optional.of(new Next.Wait("copying"));
+        } else if (peer.needsSnapshot()) {
+            return Optional.of(new Next.Wait("receiving a snapshot"));
         } else if (!peer.caughtUp()) {
             return Optional.of(new Next.Wait("catching up"));
         } else if (move.role() == ReplicaInfo.Role.LEARNER) {
@@ -138,7 +138,7 @@ public final class MoveSteps {
         if (move.to().isPresent()) {
             return report.isWorking(move.to().get());
         }
-        return move.cause() == Move.Cause.ORDERED
+        return move.cause() == Move.Cause.MANUAL
                 || report.membership().isLearner(move.from().orElseThrow())
                 || report.membership().without(move.from().orElseThrow()).voters().stream()
                         .allMatch(report::isWorking)
@@ -175,7 +175,7 @@ public final class MoveSteps {
         return report.membership().isVoter(node)
                 && peer != null
                 && peer.reachable()
-                && !peer.copying()
+                && !peer.needsSnapshot()
                 && LogIndex.ZERO.compareTo(peer.match()) < 0
                 && peer.match().plus(CLOSE_ENTRIES).compareTo(report.last()) >= 0;
     }

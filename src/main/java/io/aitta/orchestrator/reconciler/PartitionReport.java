@@ -84,7 +84,7 @@ public record PartitionReport(
     /** Whether the member can take entries: it is the primary, or can be reached and needs no snapshot. */
     boolean isWorking(NodeId member) {
         return member.equals(primary)
-                || isReachable(member) && !peers.get(member).copying();
+                || isReachable(member) && !peers.get(member).needsSnapshot();
     }
 
     /** Whether the working voters are a majority. */

@@ -33,7 +33,7 @@ final class PrimaryTransfers {
     private record Backoff(NodeId target, int failures, long untilNanos) {}
 
     private final Reconciler.Settings settings;
-    private final Map<PartitionId, Attempt> underWay = new LinkedHashMap<>();
+    private final Map<PartitionId, Attempt> inProgress = new LinkedHashMap<>();
     private final Map<PartitionId, Backoff> paused = new HashMap<>();
     private long nextAt;
 
@@ -43,7 +43,7 @@ final class PrimaryTransfers {
 
     /** The partitions whose reports are needed. */
     Set<PartitionId> watched() {
-        return underWay.keySet();
+        return inProgress.keySet();
     }
 
     /** The time of the next check, even if nothing happens before. */
@@ -54,11 +54,11 @@ final class PrimaryTransfers {
     void decide(ReconcileContext now) {
         nextAt = Long.MAX_VALUE;
         Map<PartitionId, Wanted> wanted = wanted(now);
-        underWay.keySet().removeIf(partition -> !wanted.containsKey(partition) || isDone(wanted.get(partition), now));
+        inProgress.keySet().removeIf(partition -> !wanted.containsKey(partition) || isDone(wanted.get(partition), now));
         paused.keySet().removeIf(partition -> !wanted.containsKey(partition));
         abortStale(wanted, now.nowNanos());
         begin(wanted, now.nowNanos());
-        underWay.forEach((partition, one) -> {
+        inProgress.forEach((partition, one) -> {
             PartitionReport report = now.report(partition);
             if (report != null && isReady(report, one.target, now.times())) {
                 now.submit(new ReplicaCommand.Transfer(partition, report.primary(), report.term(), one.target));
@@ -81,7 +81,7 @@ final class PrimaryTransfers {
     }
 
     private void abortStale(Map<PartitionId, Wanted> wanted, long now) {
-        underWay.entrySet().removeIf(entry -> {
+        inProgress.entrySet().removeIf(entry -> {
             Attempt one = entry.getValue();
             boolean isOther = !one.target.equals(wanted.get(entry.getKey()).target);
             boolean hasFailed = now - one.sinceNanos >= TRY_NANOS;
@@ -102,14 +102,14 @@ final class PrimaryTransfers {
             boolean isPaused = pause != null && pause.target.equals(one.target) && now < pause.untilNanos;
             if (isPaused) {
                 nextAt = Math.min(nextAt, pause.untilNanos);
-            } else if (!underWay.containsKey(one.partition.id())) {
+            } else if (!inProgress.containsKey(one.partition.id())) {
                 ready.add(one);
             }
         }
         ready.sort((a, b) -> Boolean.compare(b.isUrgent, a.isUrgent));
-        int capacity = Math.max(0, settings.transfersAtOnce() - underWay.size());
+        int capacity = Math.max(0, settings.maxTransfers() - inProgress.size());
         for (Wanted one : ready.subList(0, Math.min(capacity, ready.size()))) {
-            underWay.put(one.partition.id(), new Attempt(one.target, now));
+            inProgress.put(one.partition.id(), new Attempt(one.target, now));
         }
     }
 

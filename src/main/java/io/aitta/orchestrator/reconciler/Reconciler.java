@@ -40,9 +40,9 @@ import java.util.function.Function;
  */
 public final class Reconciler {
     /**
-     * @param movesAtOnce maximum moves in the cluster, at least 1
-     * @param movesOfNode maximum moves to or from one node, at least 1
-     * @param transfersAtOnce maximum transfers of primaries in the cluster, at least 1
+     * @param maxMoves maximum moves in the cluster, at least 1
+     * @param maxMovesPerNode maximum moves to or from one node, at least 1
+     * @param maxTransfers maximum transfers of primaries in the cluster, at least 1
      * @param repairAfterNanos time after which the replicas of a missing node are rebuilt elsewhere
      * @param returnAfterNanos how long a preferred primary must have been up before it gets its role back
      * @param targetTimeoutNanos time after which a move to a missing node is cancelled
@@ -51,9 +51,9 @@ public final class Reconciler {
      * @param balanceAutomatically whether new nodes and changed weights start a rebalance
      */
     public record Settings(
-            int movesAtOnce,
-            int movesOfNode,
-            int transfersAtOnce,
+            int maxMoves,
+            int maxMovesPerNode,
+            int maxTransfers,
             long repairAfterNanos,
             long returnAfterNanos,
             long targetTimeoutNanos,
@@ -142,7 +142,7 @@ public final class Reconciler {
         List<Preference> promoted = new ArrayList<>(audit.promoted());
         promoted.addAll(driver.promoted());
         writes.addAll(commandFor(promoted, TopologyCommand.ReportPromoted::new));
-        driver.cancels().forEach(id -> writes.add(new TopologyCommand.GiveUpMove(id)));
+        driver.cancels().forEach(id -> writes.add(new TopologyCommand.AbortMove(id)));
         writes.addAll(commandFor(primaries(now), TopologyCommand.ReportPrimaries::new));
         writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
         writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
@@ -255,7 +255,7 @@ public final class Reconciler {
 
     private Set<PartitionId> watch(Topology topology) {
         var watch = new HashSet<PartitionId>();
-        topology.moves().underWay().forEach(move -> watch.add(move.partition()));
+        topology.moves().inProgress().forEach(move -> watch.add(move.partition()));
         topology.partitions().stream()
                 .filter(PartitionInfo::recovering)
                 .forEach(partition -> watch.add(partition.id()));

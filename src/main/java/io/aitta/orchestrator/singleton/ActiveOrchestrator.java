@@ -156,10 +156,10 @@ final class ActiveOrchestrator extends Phase {
     }
 
     private void onChange(Change change) {
-        boolean isUnderWay = work instanceof Work.Asked asked
+        boolean isInProgress = work instanceof Work.Asked asked
                 && !hasResponded
                 && asked.waiting().requestId().equals(change.asking().requestId());
-        if (!isUnderWay) {
+        if (!isInProgress) {
             shared.queue.offer(change, System.nanoTime());
         }
     }

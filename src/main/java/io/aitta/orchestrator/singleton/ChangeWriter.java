@@ -32,7 +32,7 @@ final class ChangeWriter {
         this.shared = shared;
     }
 
-    /** Why the change under way is not finished. */
+    /** Why the change in progress is not finished. */
     String obstacle() {
         return obstacle;
     }

@@ -30,10 +30,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterFile {
     private static final Logger log = LoggerFactory.getLogger(ClusterFile.class);
-    /** The record version that is written while the members of {@code _meta} are still its initial voters. */
-    private static final int AS_BOOTSTRAPPED = 1;
-
-    private static final int VERSION = 2;
+    private static final int VERSION = 1;
 
     private final Path clusterFile;
     private final Path topologyFile;
@@ -102,10 +99,8 @@ public final class ClusterFile {
     }
 
     private static ClusterRecord encode(KnownCluster cluster) {
-        boolean isAsBootstrapped =
-                cluster.asOf().equals(Epoch.ZERO) && cluster.meta().stream().allMatch(MetaMember::initialVoter);
         var record = ClusterRecord.newBuilder()
-                .setRecordVersion(isAsBootstrapped ? AS_BOOTSTRAPPED : VERSION)
+                .setRecordVersion(VERSION)
                 .setClusterId(cluster.clusterId())
                 .setAsOf(cluster.asOf().value());
         for (MetaMember member : cluster.meta()) {
@@ -118,9 +113,7 @@ public final class ClusterFile {
     }
 
     private static KnownCluster decode(ClusterRecord record) {
-        if (record.getRecordVersion() != AS_BOOTSTRAPPED) {
-            TopologyCodec.checkVersion("cluster record", record.getRecordVersion(), VERSION);
-        }
+        TopologyCodec.checkVersion("cluster record", record.getRecordVersion(), VERSION);
         return new KnownCluster(
                 record.getClusterId(),
                 new Epoch(record.getAsOf()),

@@ -60,14 +60,14 @@ final class EpochCodec {
     private static TopologyEventRecord encode(TopologyEvent event) {
         var record = TopologyEventRecord.newBuilder();
         if (event instanceof TopologyEvent.ClusterBootstrapped bootstrapped) {
-            record.getClusterFoundedBuilder().setClusterId(bootstrapped.clusterId());
+            record.getClusterBootstrappedBuilder().setClusterId(bootstrapped.clusterId());
         } else if (event instanceof TopologyEvent.NodeRegistered registered) {
             record.setNodeRegistered(TopologyCodec.encode(registered.node()));
         } else if (event instanceof TopologyEvent.NodeChanged changed) {
             record.setNodeChanged(TopologyCodec.encode(changed.node()));
         } else if (event instanceof TopologyEvent.NodeOverridden overridden) {
             var overrides = TopologyCodec.encode(overridden.overrides());
-            record.getNodeOrderedBuilder().setNode(overridden.node().value()).setOrders(overrides);
+            record.getNodeOverriddenBuilder().setNode(overridden.node().value()).setOverrides(overrides);
         } else if (event instanceof TopologyEvent.NodeRemoved removed) {
             record.getNodeRemovedBuilder().setNode(removed.node().value());
         } else if (event instanceof TopologyEvent.TableCreated created) {
@@ -117,14 +117,14 @@ final class EpochCodec {
 
     private static TopologyEvent decode(TopologyEventRecord record) {
         return switch (record.getKindCase()) {
-            case CLUSTER_FOUNDED ->
-                new TopologyEvent.ClusterBootstrapped(record.getClusterFounded().getClusterId());
+            case CLUSTER_BOOTSTRAPPED ->
+                new TopologyEvent.ClusterBootstrapped(record.getClusterBootstrapped().getClusterId());
             case NODE_REGISTERED -> new TopologyEvent.NodeRegistered(TopologyCodec.decode(record.getNodeRegistered()));
             case NODE_CHANGED -> new TopologyEvent.NodeChanged(TopologyCodec.decode(record.getNodeChanged()));
-            case NODE_ORDERED -> {
-                var overridden = record.getNodeOrdered();
+            case NODE_OVERRIDDEN -> {
+                var overridden = record.getNodeOverridden();
                 yield new TopologyEvent.NodeOverridden(
-                        new NodeId(overridden.getNode()), TopologyCodec.decode(overridden.getOrders()));
+                        new NodeId(overridden.getNode()), TopologyCodec.decode(overridden.getOverrides()));
             }
             case NODE_REMOVED ->
                 new TopologyEvent.NodeRemoved(new NodeId(record.getNodeRemoved().getNode()));

@@ -255,10 +255,10 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
             return switch (outcome.getKindCase()) {
                 case TRANSACTION ->
                     outcome.getTransaction().getSucceeded() ? new Written.Done() : new Written.HeadMoved();
-                case REFUSED ->
+                case REJECTED ->
                     new Written.Rejected(
-                            outcome.getRefused().getReason(),
-                            outcome.getRefused().getMessage());
+                            outcome.getRejected().getReason(),
+                            outcome.getRejected().getMessage());
                 default -> throw new IllegalStateException("a transaction returned " + outcome);
             };
         } catch (InvalidProtocolBufferException e) {

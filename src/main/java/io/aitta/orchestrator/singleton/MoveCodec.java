@@ -25,7 +25,7 @@ final class MoveCodec {
 
     static MovesRecord encode(Moves moves) {
         var record = MovesRecord.newBuilder().setBegun(moves.begun()).setBalancingPaused(moves.balancingPaused());
-        moves.underWay().forEach(move -> record.addUnderWay(encode(move)));
+        moves.inProgress().forEach(move -> record.addInProgress(encode(move)));
         for (FinishedMove ended : moves.ended()) {
             record.addEnded(EndedMoveRecord.newBuilder()
                     .setMove(encode(ended.move()))
@@ -39,7 +39,7 @@ final class MoveCodec {
     static Moves decode(MovesRecord record) {
         return new Moves(
                 record.getBegun(),
-                record.getUnderWayList().stream().map(MoveCodec::decode).toList(),
+                record.getInProgressList().stream().map(MoveCodec::decode).toList(),
                 record.getEndedList().stream()
                         .map(ended -> new FinishedMove(
                                 decode(ended.getMove()),
@@ -59,7 +59,7 @@ final class MoveCodec {
                 .setLearner(move.role() == ReplicaInfo.Role.LEARNER)
                 .setCause(ApiEnums.of(MoveCause.class, move.cause().name()).getNumber())
                 .setCancelling(move.cancelling())
-                .setBegunMillis(move.begunMillis());
+                .setStartedMillis(move.startedMillis());
         move.replicasBefore().ifPresent(record::setReplicasBefore);
         return record.build();
     }
@@ -73,7 +73,7 @@ final class MoveCodec {
                 record.getLearner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER,
                 cause(record.getCause()),
                 record.getCancelling(),
-                record.getBegunMillis(),
+                record.getStartedMillis(),
                 record.hasReplicasBefore() ? OptionalInt.of(record.getReplicasBefore()) : OptionalInt.empty());
     }
 

@@ -52,13 +52,13 @@ public record OrchestratorSettings(
                 config.getDuration("aitta.orchestrator.write-timeout"),
                 config.getDuration("aitta.orchestrator.retry-after"),
                 new Reconciler.Settings(
-                        orchestrator.integer("moves-at-once", 1, 1_000),
-                        orchestrator.integer("moves-of-node", 1, 1_000),
-                        orchestrator.integer("transfers-at-once", 1, 1_000),
+                        orchestrator.integer("max-concurrent-moves", 1, 1_000),
+                        orchestrator.integer("max-moves-per-node", 1, 1_000),
+                        orchestrator.integer("max-concurrent-transfers", 1, 1_000),
                         config.getDuration("aitta.orchestrator.repair-after").toNanos(),
                         config.getDuration("aitta.orchestrator.return-primary-after")
                                 .toNanos(),
-                        config.getDuration("aitta.orchestrator.target-patience").toNanos(),
+                        config.getDuration("aitta.orchestrator.target-timeout").toNanos(),
                         config.getDuration("aitta.orchestrator.slow-down-after").toNanos(),
                         orchestrator.flag("auto-balance")));
     }

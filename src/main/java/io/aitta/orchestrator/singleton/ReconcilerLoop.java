@@ -222,7 +222,7 @@ final class ReconcilerLoop {
     }
 
     private CompletionStage<DiskCapacity> capacity(Set<NodeId> nodes, long now) {
-        long movesEnded = topology.moves().begun() - topology.moves().underWay().size();
+        long movesEnded = topology.moves().begun() - topology.moves().inProgress().size();
         if (measurement == null
                 || !measurement.nodes().equals(nodes)
                 || measurement.movesEnded() != movesEnded

@@ -16,7 +16,7 @@ import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.TableOptions.Consistency;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.proto.record.v1.NodeOrdersRecord;
+import io.aitta.proto.record.v1.NodeOverridesRecord;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.record.v1.PartitionRecord;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
@@ -179,7 +179,7 @@ public final class TopologyCodec {
                 .setWeight(node.ownWeight())
                 .setRegisteredEpoch(node.registeredEpoch().value());
         if (!node.overrides().equals(NodeOverrides.NONE)) {
-            record.setOrders(encode(node.overrides()));
+            record.setOverrides(encode(node.overrides()));
         }
         return record.build();
     }
@@ -196,19 +196,19 @@ public final class TopologyCodec {
                 node.getZone(),
                 node.getWeight(),
                 new Epoch(node.getRegisteredEpoch()),
-                decode(node.getOrders()));
+                decode(node.getOverrides()));
     }
 
-    static NodeOrdersRecord encode(NodeOverrides overrides) {
+    static NodeOverridesRecord encode(NodeOverrides overrides) {
         var record =
-                NodeOrdersRecord.newBuilder().setDraining(overrides.draining()).setLost(overrides.lost());
+                NodeOverridesRecord.newBuilder().setDraining(overrides.draining()).setLost(overrides.lost());
         overrides.weight().ifPresent(record::setWeight);
         overrides.zone().ifPresent(record::setZone);
         overrides.replacedBy().ifPresent(node -> record.setReplacedBy(node.value()));
         return record.build();
     }
 
-    static NodeOverrides decode(NodeOrdersRecord overrides) {
+    static NodeOverrides decode(NodeOverridesRecord overrides) {
         return new NodeOverrides(
                 overrides.hasWeight() ? OptionalInt.of(overrides.getWeight()) : OptionalInt.empty(),
                 overrides.hasZone() ? Optional.of(overrides.getZone()) : Optional.empty(),
@@ -224,9 +224,9 @@ public final class TopologyCodec {
                     2 * positions.get(replica.node()) + (replica.role() == ReplicaInfo.Role.LEARNER ? 1 : 0));
         }
         if (partition.initialVoters().isEmpty()) {
-            record.setNoFounders(true);
+            record.setNoInitialVoters(true);
         } else if (!partition.initialVoters().equals(partition.voters())) {
-            partition.initialVoters().forEach(initialVoter -> record.addFounders(positions.get(initialVoter)));
+            partition.initialVoters().forEach(initialVoter -> record.addInitialVoters(positions.get(initialVoter)));
         }
         record.setReplicasWanted(partition.replicasWanted())
                 .setRecovering(partition.recovering())
@@ -262,11 +262,11 @@ public final class TopologyCodec {
 
     private static List<NodeId> initialVoters(
             PartitionRecord record, List<ReplicaInfo> replicas, List<NodeInfo> nodes) {
-        if (record.getNoFounders()) {
+        if (record.getNoInitialVoters()) {
             return List.of();
         }
-        return record.getFoundersCount() > 0
-                ? record.getFoundersList().stream().map(i -> at(nodes, i)).toList()
+        return record.getInitialVotersCount() > 0
+                ? record.getInitialVotersList().stream().map(i -> at(nodes, i)).toList()
                 : replicas.stream()
                         .filter(replica -> replica.role() == ReplicaInfo.Role.VOTER)
                         .map(ReplicaInfo::node)

@@ -18,7 +18,7 @@ import java.util.OptionalInt;
  * @param from the node that loses its replica
  * @param role the final role of the new replica; meaningless if {@code to} is empty
  * @param cancelling whether it is being cancelled: {@code to} is removed, and {@code from} stays
- * @param begunMillis wall-clock time of the orchestrator that began it, in milliseconds since 1970
+ * @param startedMillis wall-clock time of the orchestrator that began it, in milliseconds since 1970
  * @param replicasBefore {@link PartitionInfo#replicasWanted} before the admin command for this move changed it;
  *     restored if the move is cancelled or fails. Empty: there is nothing to restore
  */
@@ -30,14 +30,14 @@ public record Move(
         ReplicaInfo.Role role,
         Cause cause,
         boolean cancelling,
-        long begunMillis,
+        long startedMillis,
         OptionalInt replicasBefore) {
     /** The cause of a move. The most urgent one is first. */
     public enum Cause {
         /** A replica was lost with its node. */
         REPAIR,
         /** An administrator has requested this move. */
-        ORDERED,
+        MANUAL,
         /** The partition has too few replicas. */
         FILL,
         /** The replica's node is being drained. */
@@ -65,16 +65,16 @@ public record Move(
             ReplicaInfo.Role role,
             Cause cause,
             boolean cancelling,
-            long begunMillis) {
-        this(id, partition, to, from, role, cause, cancelling, begunMillis, OptionalInt.empty());
+            long startedMillis) {
+        this(id, partition, to, from, role, cause, cancelling, startedMillis, OptionalInt.empty());
     }
 
     public Move cancelled() {
-        return new Move(id, partition, to, from, role, cause, true, begunMillis, replicasBefore);
+        return new Move(id, partition, to, from, role, cause, true, startedMillis, replicasBefore);
     }
 
     public Move withReplicasBefore(OptionalInt before) {
-        return new Move(id, partition, to, from, role, cause, cancelling, begunMillis, before);
+        return new Move(id, partition, to, from, role, cause, cancelling, startedMillis, before);
     }
 
     /**
@@ -101,7 +101,7 @@ public record Move(
         boolean isOfLearner = to.isPresent()
                 ? role == ReplicaInfo.Role.LEARNER
                 : from.filter(before.learners()::contains).isPresent();
-        if (isOfLearner && cause == Cause.ORDERED) {
+        if (isOfLearner && cause == Cause.MANUAL) {
             return after.withKeepsLearners(true);
         }
         // The partition follows the table's learner counts again, so the planner can replace the removed learner.

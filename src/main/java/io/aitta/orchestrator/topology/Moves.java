@@ -10,22 +10,22 @@ import java.util.Optional;
  * All moves of a topology. Immutable.
  *
  * @param begun number of moves that have begun so far, which is also the id of the last one
- * @param underWay the moves in progress, by id
+ * @param inProgress the moves in progress, by id
  * @param ended the last finished moves, at most {@link #ENDED_KEPT}, the newest last
  * @param balancingPaused whether moves for balancing are paused; repairs and manual moves continue
  */
-public record Moves(long begun, List<Move> underWay, List<FinishedMove> ended, boolean balancingPaused) {
+public record Moves(long begun, List<Move> inProgress, List<FinishedMove> ended, boolean balancingPaused) {
     public static final Moves NONE = new Moves(0, List.of(), List.of(), false);
     /** How many finished moves are remembered. */
     public static final int ENDED_KEPT = 100;
 
     public Moves {
-        underWay = List.copyOf(underWay);
+        inProgress = List.copyOf(inProgress);
         ended = List.copyOf(ended.size() > ENDED_KEPT ? ended.subList(ended.size() - ENDED_KEPT, ended.size()) : ended);
     }
 
-    public Optional<Move> underWay(long id) {
-        return underWay.stream().filter(move -> move.id() == id).findFirst();
+    public Optional<Move> inProgress(long id) {
+        return inProgress.stream().filter(move -> move.id() == id).findFirst();
     }
 
     public Optional<FinishedMove> ended(long id) {
@@ -35,7 +35,7 @@ public record Moves(long begun, List<Move> underWay, List<FinishedMove> ended, b
     /** The moves in progress. A partition has at most one. */
     public Map<PartitionId, Move> byPartition() {
         var all = new HashMap<PartitionId, Move>();
-        underWay.forEach(move -> all.put(move.partition(), move));
+        inProgress.forEach(move -> all.put(move.partition(), move));
         return all;
     }
 }

@@ -36,7 +36,7 @@ public record NodeOverrides(
         return new NodeOverrides(weight, zone, false, false, Optional.empty());
     }
 
-    public NodeOverrides givenUp() {
+    public NodeOverrides declaredLost() {
         return new NodeOverrides(weight, zone, true, true, replacedBy);
     }
 }

@@ -36,7 +36,7 @@ public record Rejection(Reason reason, String message) {
         NOT_A_REPLICA,
         ALREADY_A_REPLICA,
         /** A partition has one move at a time. */
-        MOVE_UNDER_WAY,
+        MOVE_IN_PROGRESS,
         MOVE_NOT_FOUND,
         /** The move has finished, or it is too late to undo it. */
         MOVE_NOT_CANCELLABLE,

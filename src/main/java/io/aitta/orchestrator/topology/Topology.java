@@ -80,10 +80,10 @@ public final class Topology {
     }
 
     private void checkMoves() {
-        if (moves.byPartition().size() != moves.underWay().size()) {
-            throw new IllegalArgumentException("two moves of one partition in " + moves.underWay());
+        if (moves.byPartition().size() != moves.inProgress().size()) {
+            throw new IllegalArgumentException("two moves of one partition in " + moves.inProgress());
         }
-        for (Move move : moves.underWay()) {
+        for (Move move : moves.inProgress()) {
             boolean fits = partition(move.partition())
                     .filter(partition -> move.to().map(partition::isHeldBy).orElse(true))
                     .filter(partition -> move.from().map(partition::isHeldBy).orElse(true))

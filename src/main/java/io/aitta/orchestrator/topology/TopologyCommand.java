@@ -57,7 +57,7 @@ public sealed interface TopologyCommand {
     record BeginMoves(Epoch expected, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
 
     /** Cancels a move whose node is unreachable for too long, even if the new replica is already a voter. */
-    record GiveUpMove(long id) implements TopologyCommand {}
+    record AbortMove(long id) implements TopologyCommand {}
 
     /** Reports that learners have become voters. Other replicas in the report are ignored. */
     record ReportPromoted(List<Preference> promoted) implements TopologyCommand {}

@@ -228,7 +228,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             var declined = new ArrayList<Declined>();
             for (int i = 0; i < commands.size(); i++) {
                 var late = new Declined(
-                        commands.get(i), "NO_ANSWER", "the replica on " + self + " did not respond in time");
+                        commands.get(i), "NO_RESPONSE", "the replica on " + self + " did not respond in time");
                 responses.get(i).getNow(Optional.of(late)).ifPresent(declined::add);
             }
             ask.replyTo().tell(new Performed(declined));
@@ -361,7 +361,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         if (status == null) {
             return new ReplicaReport(id, true, Role.SECONDARY, Optional.empty(), 0, 0, 0, 0, 0, 0, false, false);
         }
-        var copying = replica.copying().orElse(new LocalReplica.Copying(0, 0));
+        var snapshotProgress = replica.snapshotProgress().orElse(new LocalReplica.SnapshotProgress(0, 0));
         return new ReplicaReport(
                 id,
                 false,
@@ -371,8 +371,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 status.lastIndex().value(),
                 status.lastTerm().value(),
                 replica.appliedIndex(),
-                copying.fetched(),
-                copying.total(),
+                snapshotProgress.fetched(),
+                snapshotProgress.total(),
                 status.transferring(),
                 replica.slowedFor().isPresent());
     }

@@ -177,7 +177,7 @@ public interface NodeAgents {
      * @param primary the primary that this replica knows
      * @param failed the binlog is still being replayed or has failed; all following fields are 0 then
      * @param lastTerm term of the last log entry
-     * @param copiedBytes bytes received of the snapshot that is being fetched
+     * @param receivedBytes bytes received of the snapshot that is being fetched
      * @param snapshotBytes approximate size of that snapshot; 0: none is being fetched
      * @param slowedDown whether writes are throttled
      */
@@ -190,7 +190,7 @@ public interface NodeAgents {
             long lastIndex,
             long lastTerm,
             long appliedIndex,
-            long copiedBytes,
+            long receivedBytes,
             long snapshotBytes,
             boolean transferring,
             boolean slowedDown) {}

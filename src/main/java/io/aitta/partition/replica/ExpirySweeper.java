@@ -73,7 +73,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         this.partitions = partitions;
         this.settings = settings;
         this.timers = timers;
-        removal = Operations.removeExpired(settings.keysAtOnce());
+        removal = Operations.removeExpired(settings.batchSize());
         timers.startTimerWithFixedDelay(Look.INSTANCE, settings.interval());
     }
 

@@ -44,7 +44,7 @@ public final class LocalReplica {
      * @param fetched bytes received so far
      * @param total approximate size of the snapshot in bytes, at least {@code fetched}
      */
-    public record Copying(long fetched, long total) {}
+    public record SnapshotProgress(long fetched, long total) {}
 
     /** How long reads wait for another primary after corruption was found. A primary transfer takes much less. */
     static final long CORRUPT_GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
@@ -75,7 +75,7 @@ public final class LocalReplica {
     private final List<Runnable> progressListeners = new CopyOnWriteArrayList<>();
     private final List<Consumer<Entry>> appliedListeners = new CopyOnWriteArrayList<>();
     /** Null while no snapshot is being fetched. */
-    volatile Copying copying;
+    volatile SnapshotProgress snapshotProgress;
     /** Whether the primary has offered a snapshot instead of entries, and nothing was applied or installed since. */
     volatile boolean awaitsSnapshot;
     /** Slows down writes when the orchestrator asks for it. */
@@ -200,13 +200,13 @@ public final class LocalReplica {
     }
 
     /** Whether a snapshot of another replica is being fetched. */
-    public boolean isCopying() {
-        return copying != null;
+    public boolean isReceivingSnapshot() {
+        return snapshotProgress != null;
     }
 
     /** The progress of the snapshot that is being fetched, if any. */
-    public Optional<Copying> copying() {
-        return Optional.ofNullable(copying);
+    public Optional<SnapshotProgress> snapshotProgress() {
+        return Optional.ofNullable(snapshotProgress);
     }
 
     /** The learner for which this primary slows down writes. */

@@ -22,7 +22,7 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.io.IOException;
@@ -76,7 +76,7 @@ public final class MessageTypes extends SimpleModule {
 
     public MessageTypes() {
         addBytes(ByteString.class, ByteString::toByteArray, UnsafeByteOperations::unsafeWrap);
-        addBytes(ReplicaMark.class, MessageLite::toByteArray, ReplicaMark::parseFrom);
+        addBytes(ApplyStateRecord.class, MessageLite::toByteArray, ApplyStateRecord::parseFrom);
         addBytes(StoredChanges.class, MessageLite::toByteArray, StoredChanges::parseFrom);
         addBytes(GetOperation.class, MessageLite::toByteArray, GetOperation::parseFrom);
         addBytes(GetOutcome.class, MessageLite::toByteArray, GetOutcome::parseFrom);

@@ -254,7 +254,7 @@ public interface PartitionAccess {
             PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos);
 
     /** Closes the snapshot of a scan early. This is optional, because unused snapshots are closed after a while. */
-    default void giveUp(PartitionId partition, String snapshot) {}
+    default void release(PartitionId partition, String snapshot) {}
 
     sealed interface CountReply extends CborMessage {
         record Counted(ReplicaStore.Estimate estimate, long index) implements CountReply {}

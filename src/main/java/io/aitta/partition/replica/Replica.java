@@ -611,7 +611,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (since != 0 && primaryElsewhere(status).isPresent()) {
             long waited = local.nowNanos() - since;
             replicaContext.replicas().primaryTransfers().add(waited);
-            replicaContext.metrics().handedOver(waited);
+            replicaContext.metrics().primaryTransferred(waited);
             local.transferSinceNanos = 0;
         } else if (since != 0 && status.role() == Status.Role.PRIMARY && !status.transferring()) {
             // The primary transfer has failed.

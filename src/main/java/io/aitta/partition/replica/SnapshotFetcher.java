@@ -3,7 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.transport.NodeRpcClient;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
@@ -40,7 +40,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     }
 
     /** A complete snapshot that is not in use yet. */
-    record Snapshot(ReplicaStore.Staging staging, ReplicaMark applyState) {}
+    record Snapshot(ReplicaStore.Staging staging, ApplyStateRecord applyState) {}
 
     private final PartitionId id;
     private final NodeId source;
@@ -153,7 +153,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         }
         tries = 0;
         bytes += rows.rows().length;
-        local.copying = new LocalReplica.Copying(bytes, Math.max(bytes, chunk.totalBytes()));
+        local.snapshotProgress = new LocalReplica.SnapshotProgress(bytes, Math.max(bytes, chunk.totalBytes()));
         if (rows.isLast()) {
             getContext().getLog().info("Fetched a snapshot of {} from {}: {} bytes", id, source, bytes);
             isDelivered = true;
@@ -171,9 +171,9 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     }
 
     private Behavior<Command> onPostStop() {
-        local.copying = null;
+        local.snapshotProgress = null;
         limits.endFetch();
-        calls.tell(source, SnapshotServer.NAME, new SnapshotServer.GiveUp(snapshot));
+        calls.tell(source, SnapshotServer.NAME, new SnapshotServer.Release(snapshot));
         try {
             if (!isDelivered) {
                 staging.discard();

@@ -20,7 +20,7 @@ public final class SnapshotLimits {
     /** Lets a full disk recover from an aborted snapshot, which its primary offers again at once. */
     static final Duration PAUSE_WITHOUT_SPACE = Duration.ofSeconds(30);
 
-    private final int snapshotsAtOnce;
+    private final int maxSnapshots;
     final Pace sending;
     final Pace fetching;
     private final Pace comparing;
@@ -30,12 +30,12 @@ public final class SnapshotLimits {
     private volatile Long pausedUntilNanos;
 
     /**
-     * @param snapshotsAtOnce maximum number, at least 1
+     * @param maxSnapshots maximum number, at least 1
      * @param bytesPerSecond maximum bandwidth; 0: no limit
      */
-    public SnapshotLimits(int snapshotsAtOnce, long bytesPerSecond) {
-        this.snapshotsAtOnce = snapshotsAtOnce;
-        this.fetches = new Semaphore(snapshotsAtOnce);
+    public SnapshotLimits(int maxSnapshots, long bytesPerSecond) {
+        this.maxSnapshots = maxSnapshots;
+        this.fetches = new Semaphore(maxSnapshots);
         this.sending = new Pace(bytesPerSecond);
         this.fetching = new Pace(bytesPerSecond);
         this.comparing = new Pace(bytesPerSecond);
@@ -44,12 +44,12 @@ public final class SnapshotLimits {
     /** @throws io.aitta.node.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
     public static SnapshotLimits read(Settings settings) {
         var section = settings.section("aitta.replica");
-        int bytesPerSecond = section.bytes("copy-bandwidth", 0, Integer.MAX_VALUE);
+        int bytesPerSecond = section.bytes("snapshot-bandwidth", 0, Integer.MAX_VALUE);
         section.require(
                 bytesPerSecond == 0 || bytesPerSecond >= MIN_BYTES_PER_SECOND,
-                "copy-bandwidth",
+                "snapshot-bandwidth",
                 "0 (no limit), or at least 1 MiB a second");
-        return new SnapshotLimits(section.integer("copies-at-once", 1, MAX_SNAPSHOTS), bytesPerSecond);
+        return new SnapshotLimits(section.integer("max-concurrent-snapshots", 1, MAX_SNAPSHOTS), bytesPerSecond);
     }
 
     /** @param hasSpace whether snapshots may use this many bytes of the disk; must not block */
@@ -66,7 +66,7 @@ public final class SnapshotLimits {
      */
     boolean mayGoOn(long fetched, long total, long nowNanos) {
         long bytes = Math.min(fetched, 2 * Math.abs(total - fetched));
-        boolean hasSpace = space.test(bytes * (snapshotsAtOnce - fetches.availablePermits()));
+        boolean hasSpace = space.test(bytes * (maxSnapshots - fetches.availablePermits()));
         if (!hasSpace) {
             pausedUntilNanos = nowNanos + PAUSE_WITHOUT_SPACE.toNanos();
         }
@@ -84,8 +84,8 @@ public final class SnapshotLimits {
         return comparing;
     }
 
-    int snapshotsAtOnce() {
-        return snapshotsAtOnce;
+    int maxSnapshots() {
+        return maxSnapshots;
     }
 
     /** @return false if the maximum number of fetches is in progress; if true, the caller must call {@link #endFetch} later */

@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.node.config.CborMessage;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
@@ -42,7 +42,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     /**
      * The receiver no longer needs the snapshot. In case this is lost, a timer sends it too after {@link #IDLE_LIMIT}.
      */
-    record GiveUp(long transfer) implements Command, CborMessage {}
+    record Release(long transfer) implements Command, CborMessage {}
 
     /** A chunk may be sent now. */
     private record Send(long transfer, Chunk chunk) implements Command {}
@@ -50,7 +50,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     sealed interface Reply extends CborMessage {}
 
     /** @param totalBytes approximate size of the snapshot */
-    record Chunk(ReplicaMark applyState, ReplicaStore.Chunk rows, long totalBytes) implements Reply {}
+    record Chunk(ApplyStateRecord applyState, ReplicaStore.Chunk rows, long totalBytes) implements Reply {}
 
     /** No snapshot can be sent now. The receiver should try again later, perhaps with another node. */
     record NotNow(String reason) implements Reply {}
@@ -93,7 +93,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         return newReceiveBuilder()
                 .onMessage(Pull.class, this::onPull)
                 .onMessage(Send.class, this::onSend)
-                .onMessage(GiveUp.class, this::onGiveUp)
+                .onMessage(Release.class, this::onRelease)
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
@@ -123,16 +123,16 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         if (replica == null) {
             return Optional.of("there is no replica of " + pull.partition() + " here");
         }
-        if (open.size() >= limits.snapshotsAtOnce()) {
+        if (open.size() >= limits.maxSnapshots()) {
             return Optional.of(
-                    limits.snapshotsAtOnce() + " snapshots are being sent already (aitta.replica.copies-at-once)");
+                    limits.maxSnapshots() + " snapshots are being sent already (aitta.replica.max-concurrent-snapshots)");
         }
         open.put(pull.transfer(), new Open(replica.store()));
         return Optional.empty();
     }
 
     private void send(Pull pull, Open transfer) {
-        timers.startSingleTimer(new GiveUp(pull.transfer()), IDLE_LIMIT);
+        timers.startSingleTimer(new Release(pull.transfer()), IDLE_LIMIT);
         transfer.receiver = pull.replyTo();
         if (timers.isTimerActive(pull.transfer())) {
             // The chunk was requested again before it was sent.
@@ -156,15 +156,15 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
 
     private void close(long transfer) {
         timers.cancel(transfer);
-        timers.cancel(new GiveUp(transfer));
+        timers.cancel(new Release(transfer));
         var found = open.remove(transfer);
         if (found != null) {
             found.snapshot.close();
         }
     }
 
-    private Behavior<Command> onGiveUp(GiveUp giveUp) {
-        close(giveUp.transfer());
+    private Behavior<Command> onRelease(Release release) {
+        close(release.transfer());
         return this;
     }
 

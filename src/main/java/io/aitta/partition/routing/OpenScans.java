@@ -145,7 +145,7 @@ final class OpenScans {
     }
 
     /** Closes a snapshot by its number, if it exists. If it is in use, it is closed when it is released. */
-    synchronized void giveUp(long number, PartitionId partition) {
+    synchronized void release(long number, PartitionId partition) {
         endAll(snapshot -> snapshot.number == number && snapshot.partition.equals(partition));
     }
 

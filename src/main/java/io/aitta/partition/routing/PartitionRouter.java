@@ -149,8 +149,8 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
-    public void giveUp(PartitionId partition, String snapshot) {
-        scans.giveUp(partition, snapshot);
+    public void release(PartitionId partition, String snapshot) {
+        scans.release(partition, snapshot);
     }
 
     @Override

@@ -99,13 +99,13 @@ final class ScanRouter {
                 .thenApply(ChangesReply.class::cast);
     }
 
-    /** See {@link PartitionAccess#giveUp}. */
-    void giveUp(PartitionId partition, String snapshot) {
+    /** See {@link PartitionAccess#release}. */
+    void release(PartitionId partition, String snapshot) {
         SnapshotId.parse(snapshot).ifPresent(known -> {
             if (known.node().equals(self)) {
-                local.openScans().giveUp(known.number(), partition);
+                local.openScans().release(known.number(), partition);
             } else {
-                calls.tell(known.node(), ScanServer.NAME, new ScanServer.GiveUp(partition, known.number()));
+                calls.tell(known.node(), ScanServer.NAME, new ScanServer.Release(partition, known.number()));
             }
         });
     }

@@ -78,7 +78,7 @@ public final class ScanServer {
             implements Request {}
 
     /** The snapshot is no longer needed. */
-    record GiveUp(PartitionId partition, long snapshot) implements Command, CborMessage {}
+    record Release(PartitionId partition, long snapshot) implements Command, CborMessage {}
 
     private enum Sweep implements Command {
         INSTANCE
@@ -97,8 +97,8 @@ public final class ScanServer {
                         scans.respond(request, request.replyTo()::tell);
                         return Behaviors.same();
                     })
-                    .onMessage(GiveUp.class, giveUp -> {
-                        scans.openScans().giveUp(giveUp.snapshot(), giveUp.partition());
+                    .onMessage(Release.class, release -> {
+                        scans.openScans().release(release.snapshot(), release.partition());
                         return Behaviors.same();
                     })
                     .onMessageEquals(Sweep.INSTANCE, () -> {

@@ -7,7 +7,7 @@ import io.aitta.node.health.Fault;
 import io.aitta.node.health.Heartbeat;
 import io.aitta.proto.record.v1.Append;
 import io.aitta.proto.record.v1.AppendReply;
-import io.aitta.proto.record.v1.PeerBundle;
+import io.aitta.proto.record.v1.PeerBatchRecord;
 import io.aitta.proto.record.v1.PeerEnvelope;
 import io.aitta.proto.record.v1.PeerHeartbeat;
 import io.aitta.proto.record.v1.PreVote;
@@ -27,7 +27,7 @@ import java.util.ArrayList;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The encoding of messages between replicas ({@code aitta.record.v1.PeerBundle}). Stateless. */
+/** The encoding of messages between replicas ({@code aitta.record.v1.PeerBatchRecord}). Stateless. */
 public final class PeerCodec {
     static final int RECORD_VERSION = 1;
 
@@ -35,12 +35,12 @@ public final class PeerCodec {
 
     /** The bytes for {@link #decode}. */
     public static byte[] encode(MessageBatch batch) {
-        var record = PeerBundle.newBuilder()
+        var record = PeerBatchRecord.newBuilder()
                 .setRecordVersion(RECORD_VERSION)
                 .setFromNode(batch.from().value())
                 .setToNode(batch.to().value())
                 .setSentMillis(batch.sentMillis())
-                .setRoom(PeerBundle.DiskRoom.valueOf(batch.space().name()));
+                .setSpace(PeerBatchRecord.DiskSpace.valueOf(batch.space().name()));
         for (var next : batch.envelopes()) {
             record.addEnvelopes(PeerEnvelope.newBuilder()
                     .setTable(next.partition().table())
@@ -54,7 +54,7 @@ public final class PeerCodec {
     /** @throws JournalFormatException if the bytes are not a batch of a known version */
     public static MessageBatch decode(byte[] bytes) {
         try {
-            var record = PeerBundle.parseFrom(bytes);
+            var record = PeerBatchRecord.parseFrom(bytes);
             if (record.getRecordVersion() != RECORD_VERSION) {
                 throw new JournalFormatException("message batch of version " + record.getRecordVersion()
                         + ", this release reads version " + RECORD_VERSION);
@@ -69,9 +69,9 @@ public final class PeerCodec {
                     new NodeId(record.getFromNode()),
                     new NodeId(record.getToNode()),
                     record.getSentMillis(),
-                    record.getRoom() == PeerBundle.DiskRoom.UNRECOGNIZED
+                    record.getSpace() == PeerBatchRecord.DiskSpace.UNRECOGNIZED
                             ? DiskSpace.ENOUGH
-                            : DiskSpace.valueOf(record.getRoom().name()),
+                            : DiskSpace.valueOf(record.getSpace().name()),
                     envelopes);
         } catch (InvalidProtocolBufferException e) {
             throw new JournalFormatException(
@@ -122,7 +122,7 @@ public final class PeerCodec {
                     .setSentNanos(reply.sentNanos())
                     .setAccepted(reply.accepted())
                     .setIndex(reply.index().value())
-                    .setCopyRequest(reply.snapshotRequest()));
+                    .setSnapshotRequest(reply.snapshotRequest()));
         } else if (message instanceof PeerMessage.PreVote preVote) {
             record.setPreVote(PreVote.newBuilder()
                     .setLastIndex(preVote.lastIndex().value())
@@ -144,7 +144,7 @@ public final class PeerCodec {
                     .setSentNanos(offer.sentNanos())
                     .setLeaseNanos(offer.leaseNanos())
                     .setIndex(offer.index().value())
-                    .setCopyRequest(offer.snapshotRequest()));
+                    .setSnapshotRequest(offer.snapshotRequest()));
         } else if (message instanceof PeerMessage.TransferNow) {
             record.setTransferNow(TransferNow.getDefaultInstance());
         } else if (message instanceof PeerMessage.Resigned) {
@@ -174,7 +174,7 @@ public final class PeerCodec {
                         record.getAppendReply().getSentNanos(),
                         record.getAppendReply().getAccepted(),
                         new LogIndex(record.getAppendReply().getIndex()),
-                        record.getAppendReply().getCopyRequest());
+                        record.getAppendReply().getSnapshotRequest());
             case PRE_VOTE ->
                 new PeerMessage.PreVote(
                         term,
@@ -200,7 +200,7 @@ public final class PeerCodec {
                         record.getSnapshotOffer().getSentNanos(),
                         record.getSnapshotOffer().getLeaseNanos(),
                         new LogIndex(record.getSnapshotOffer().getIndex()),
-                        record.getSnapshotOffer().getCopyRequest());
+                        record.getSnapshotOffer().getSnapshotRequest());
             case TRANSFER_NOW -> new PeerMessage.TransferNow(term);
             case RESIGNED -> new PeerMessage.Resigned(term);
             case KIND_NOT_SET -> throw new JournalFormatException("peer message of an unknown kind");

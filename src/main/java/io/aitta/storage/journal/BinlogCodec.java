@@ -10,7 +10,7 @@ import io.aitta.proto.record.v1.BallotCast;
 import io.aitta.proto.record.v1.BinlogRecord;
 import io.aitta.proto.record.v1.CheckpointTaken;
 import io.aitta.proto.record.v1.DurableState;
-import io.aitta.proto.record.v1.Founded;
+import io.aitta.proto.record.v1.GroupBootstrapped;
 import io.aitta.proto.record.v1.LogEntry;
 import io.aitta.proto.record.v1.Membership;
 import io.aitta.proto.record.v1.MembershipAt;
@@ -53,7 +53,7 @@ public final class BinlogCodec {
     public static byte[] encode(BinlogEvent event) {
         var record = BinlogRecord.newBuilder().setRecordVersion(RECORD_VERSION);
         if (event instanceof BinlogEvent.Bootstrapped bootstrapped) {
-            record.setFounded(Founded.newBuilder().setMembership(encode(bootstrapped.membership())));
+            record.setBootstrapped(GroupBootstrapped.newBuilder().setMembership(encode(bootstrapped.membership())));
         } else if (event instanceof BinlogEvent.BallotCast ballot) {
             record.setBallotCast(BallotCast.newBuilder()
                     .setTerm(ballot.term().value())
@@ -113,8 +113,8 @@ public final class BinlogCodec {
             var record = BinlogRecord.parseFrom(bytes);
             checkVersion(record.getRecordVersion(), "binlog record");
             return switch (record.getEventCase()) {
-                case FOUNDED ->
-                    new BinlogEvent.Bootstrapped(decode(record.getFounded().getMembership()));
+                case BOOTSTRAPPED ->
+                    new BinlogEvent.Bootstrapped(decode(record.getBootstrapped().getMembership()));
                 case BALLOT_CAST ->
                     new BinlogEvent.BallotCast(
                             new Term(record.getBallotCast().getTerm()),
@@ -268,7 +268,7 @@ public final class BinlogCodec {
                 .setPrimary(lost.primary().value())
                 .setTerm(lost.term().value())
                 .setAcknowledged(lost.acknowledged().value())
-                .setCopied(lost.copied())
+                .setHasSnapshot(lost.copied())
                 .build();
     }
 
@@ -277,7 +277,7 @@ public final class BinlogCodec {
                 new NodeId(record.getPrimary()),
                 new Term(record.getTerm()),
                 new LogIndex(record.getAcknowledged()),
-                record.getCopied());
+                record.getHasSnapshot());
     }
 
     private static void checkVersion(int version, String what) {

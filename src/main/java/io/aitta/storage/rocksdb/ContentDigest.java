@@ -1,7 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -71,7 +71,7 @@ public final class ContentDigest {
     }
 
     /** Must be called once, after all rows were added. */
-    public Content of(ReplicaMark applyState) {
+    public Content of(ApplyStateRecord applyState) {
         var equal = applyState.toBuilder().clearGeneration().clearChangesAfter().build();
         return new Content(
                 hex(values),

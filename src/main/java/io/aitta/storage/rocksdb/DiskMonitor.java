@@ -30,7 +30,7 @@ public final class DiskMonitor implements AutoCloseable {
 
     private final RocksStore store;
     private final List<Path> directories;
-    private final long leastSpaceBytes;
+    private final long minFreeBytes;
     private final long reserveBytes;
     private final Consumer<DiskSpace> listener;
     private final Thread thread = new Thread(this::run, "aitta-disk-monitor");
@@ -55,19 +55,19 @@ public final class DiskMonitor implements AutoCloseable {
      * Begins to check.
      *
      * @param directories the directories that are written to
-     * @param leastSpaceBytes a disk with less free space counts as full
+     * @param minFreeBytes a disk with less free space counts as full
      * @param reserveBytes nothing should be added to a disk with less free space
      * @param listener called after every check, on the monitor's thread; must not block
      */
     public DiskMonitor(
             RocksStore store,
             List<Path> directories,
-            long leastSpaceBytes,
+            long minFreeBytes,
             long reserveBytes,
             Consumer<DiskSpace> listener) {
         this.store = store;
         this.directories = List.copyOf(directories);
-        this.leastSpaceBytes = leastSpaceBytes;
+        this.minFreeBytes = minFreeBytes;
         this.reserveBytes = reserveBytes;
         this.listener = listener;
         thread.setDaemon(true);
@@ -164,11 +164,11 @@ public final class DiskMonitor implements AutoCloseable {
         }
         freeBytes = least;
         isNearReserve = least / NEAR < reserveBytes;
-        updateLevel(space.with(least, leastSpaceBytes, reserveBytes), fullest, least);
-        return least >= leastSpaceBytes
+        updateLevel(space.with(least, minFreeBytes, reserveBytes), fullest, least);
+        return least >= minFreeBytes
                 ? null
                 : "the disk of " + fullest + " is full: " + least + " bytes are left, and a node needs "
-                        + leastSpaceBytes + " (aitta.health.least-space) to work reliably";
+                        + minFreeBytes + " (aitta.health.min-free-space) to work reliably";
     }
 
     private void updateLevel(DiskSpace now, Path directory, long bytes) {

@@ -5,7 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KvReader.Expiring;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredSession;
@@ -44,7 +44,7 @@ public final class OfflineStore {
      */
     public record Replica(
             PartitionId partition,
-            ReplicaMark applyState,
+            ApplyStateRecord applyState,
             long values,
             long fields,
             long sessions,
@@ -57,7 +57,7 @@ public final class OfflineStore {
 
     private static final class Counts {
         final PartitionId partition;
-        ReplicaMark applyState;
+        ApplyStateRecord applyState;
         final long[] kinds = new long[RowKeys.CHANGES + 1];
         /** The number of fields that the hashes should have. */
         long fields;
@@ -103,7 +103,7 @@ public final class OfflineStore {
      *
      * @throws StoreException if the store cannot be read
      */
-    public static Map<PartitionId, ReplicaMark> applyStates(Path directory) {
+    public static Map<PartitionId, ApplyStateRecord> applyStates(Path directory) {
         NativeLibrary.load();
         try (var options = new Options();
                 var db = RocksDB.openReadOnly(options, directory.toString())) {
@@ -116,7 +116,7 @@ public final class OfflineStore {
                     store.ofStore(names.key(), names.value());
                 }
                 names.status();
-                var applyStates = new HashMap<PartitionId, ReplicaMark>();
+                var applyStates = new HashMap<PartitionId, ApplyStateRecord>();
                 for (var dataId : store.dataIds.entrySet()) {
                     byte[] row = db.get(store.reading, RowKeys.applyState(dataId.getKey()));
                     if (row != null) {
@@ -231,7 +231,7 @@ public final class OfflineStore {
 
     private void applyState(Counts replica, byte[] row) {
         try {
-            replica.applyState = ReplicaMark.parseFrom(row);
+            replica.applyState = ApplyStateRecord.parseFrom(row);
             version(replica, "the apply state", replica.applyState.getRecordVersion());
         } catch (InvalidProtocolBufferException e) {
             problem(replica.partition, "the apply state", "it does not decode: " + e.getMessage());

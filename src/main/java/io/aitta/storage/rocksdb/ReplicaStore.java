@@ -6,7 +6,7 @@ import io.aitta.kv.Value;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.raft.Membership;
 import java.util.List;
@@ -20,7 +20,7 @@ import java.util.function.Predicate;
  */
 public interface ReplicaStore {
     /** The index and term of the last applied entry; index 0 if there is none. Cheap. */
-    ReplicaMark applyState();
+    ApplyStateRecord applyState();
 
     /**
      * Applies a data entry: all of its operations in order, in one write batch with the apply state.
@@ -110,7 +110,7 @@ public interface ReplicaStore {
     /** The rows as of one point in time. Not thread-safe. */
     interface View extends AutoCloseable {
         /** The replica's apply state at that point. */
-        ReplicaMark applyState();
+        ApplyStateRecord applyState();
 
         /**
          * Reads keys in their order, with their values.
@@ -240,7 +240,7 @@ public interface ReplicaStore {
          * @param applyState the complete apply state of the snapshot; only its generation is ignored
          * @throws IllegalStateException if the last chunk was not written, or the staging has ended
          */
-        void install(ReplicaMark applyState);
+        void install(ApplyStateRecord applyState);
 
         /** Removes the staged rows. Does nothing if they were removed or installed already. */
         void discard();

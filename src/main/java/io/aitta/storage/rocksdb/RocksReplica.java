@@ -10,7 +10,7 @@ import io.aitta.kv.KvReader;
 import io.aitta.kv.SessionTable;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.StoredValue;
@@ -28,7 +28,7 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The rows of one replica in RocksDB. The apply state ({@code ReplicaMark}) holds the applied index and the generation
+ * The rows of one replica in RocksDB. The apply state ({@code ApplyStateRecord}) holds the applied index and the generation
  * of the valid rows. It is written in the same write batch as the data. A snapshot is written under the next
  * generation, and becomes valid when one write batch changes the apply state.
  *
@@ -36,15 +36,15 @@ import org.rocksdb.WriteBatch;
  * remove rows that readers may use. They hold the write lock briefly, and a read that overlaps with them is repeated.
  */
 final class RocksReplica implements ReplicaStore {
-    static final ReplicaMark NOTHING_APPLIED =
-            ReplicaMark.newBuilder().setRecordVersion(Rows.RECORD_VERSION).build();
+    static final ApplyStateRecord NOTHING_APPLIED =
+            ApplyStateRecord.newBuilder().setRecordVersion(Rows.RECORD_VERSION).build();
 
     private final PartitionId partition;
     private final int dataId;
     private final Engine engine;
     private final Set<RowSnapshot> openSnapshots;
     private final StampedLock rows = new StampedLock();
-    private volatile ReplicaMark applyState;
+    private volatile ApplyStateRecord applyState;
     private volatile boolean dropped;
     /** Null until it is needed, and whenever it may differ from the disk. Used by the applying thread only. */
     private SessionTable sessions;
@@ -105,7 +105,7 @@ final class RocksReplica implements ReplicaStore {
         this.openSnapshots = openSnapshots;
         this.fields = new FieldRows(engine, dataId);
         var row = engine.get(RowKeys.applyState(dataId));
-        applyState = row == null ? NOTHING_APPLIED : Rows.parse(ReplicaMark.parser(), row);
+        applyState = row == null ? NOTHING_APPLIED : Rows.parse(ApplyStateRecord.parser(), row);
         if (applyState.getRecordVersion() != Rows.RECORD_VERSION) {
             throw new StoreException(engine + " has an apply state of record version "
                     + Integer.toUnsignedString(applyState.getRecordVersion()) + " for " + partition
@@ -129,7 +129,7 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public ReplicaMark applyState() {
+    public ApplyStateRecord applyState() {
         return applyState;
     }
 
@@ -151,7 +151,7 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    private void write(Evaluator.Effects effects, SessionTable table, ReplicaMark next) throws RocksDBException {
+    private void write(Evaluator.Effects effects, SessionTable table, ApplyStateRecord next) throws RocksDBException {
         int generation = next.getGeneration();
         var indexed = ExpiryIndex.entriesOf(effects.writes());
         try (var rows = new WriteBatch()) {
@@ -184,7 +184,7 @@ final class RocksReplica implements ReplicaStore {
         applyState = next;
     }
 
-    private int writeChanges(WriteBatch rows, Evaluator.Effects effects, ReplicaMark next) throws RocksDBException {
+    private int writeChanges(WriteBatch rows, Evaluator.Effects effects, ApplyStateRecord next) throws RocksDBException {
         if (effects.changes().isEmpty()) {
             return 0;
         }
@@ -224,7 +224,7 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    private void move(ReplicaMark next) throws RocksDBException {
+    private void move(ApplyStateRecord next) throws RocksDBException {
         try (var changes = new WriteBatch()) {
             changes.put(RowKeys.applyState(dataId), next.toByteArray());
             engine.write(changes);
@@ -232,7 +232,7 @@ final class RocksReplica implements ReplicaStore {
         applyState = next;
     }
 
-    private ReplicaMark.Builder nextApplyState(long index, long term) {
+    private ApplyStateRecord.Builder nextApplyState(long index, long term) {
         if (index != applyState.getAppliedIndex() + 1) {
             throw new IllegalStateException(partition + " has applied its log up to " + applyState.getAppliedIndex()
                     + ", so the next entry is not " + index);
@@ -451,7 +451,7 @@ final class RocksReplica implements ReplicaStore {
         }
 
         @Override
-        public void install(ReplicaMark of) {
+        public void install(ApplyStateRecord of) {
             if (!isComplete) {
                 throw new IllegalStateException("the last chunk of the snapshot has not been written yet");
             }
@@ -495,7 +495,7 @@ final class RocksReplica implements ReplicaStore {
         }
     }
 
-    private void switchTo(ReplicaMark next) throws RocksDBException {
+    private void switchTo(ApplyStateRecord next) throws RocksDBException {
         long stamp = rows.writeLock();
         try (var changes = new WriteBatch()) {
             requireThere();

@@ -5,7 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
@@ -39,7 +39,7 @@ final class RocksView implements ReplicaStore.View {
     }
 
     @Override
-    public ReplicaMark applyState() {
+    public ApplyStateRecord applyState() {
         return snapshot.applyState();
     }
 

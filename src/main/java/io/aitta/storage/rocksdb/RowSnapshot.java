@@ -1,7 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.rocksdb.ReadOptions;
@@ -20,7 +20,7 @@ final class RowSnapshot implements AutoCloseable {
     private final Slice end;
     private final ReadOptions options;
     private final RocksIterator rows;
-    private final ReplicaMark applyState;
+    private final ApplyStateRecord applyState;
     private final byte[] generation;
     private byte[] key;
     private boolean closed;
@@ -35,7 +35,7 @@ final class RowSnapshot implements AutoCloseable {
             rows.seek(applyStateKey);
             rows.status();
             applyState = rows.isValid() && Arrays.equals(rows.key(), applyStateKey)
-                    ? Rows.parse(ReplicaMark.parser(), rows.value())
+                    ? Rows.parse(ApplyStateRecord.parser(), rows.value())
                     : RocksReplica.NOTHING_APPLIED;
         } catch (RocksDBException | RuntimeException e) {
             close();
@@ -44,7 +44,7 @@ final class RowSnapshot implements AutoCloseable {
         generation = RowKeys.generationStart(dataId, applyState.getGeneration());
     }
 
-    ReplicaMark applyState() {
+    ApplyStateRecord applyState() {
         return applyState;
     }
 

@@ -104,8 +104,8 @@ class CheckServiceTest {
                     messages,
                     live,
                     () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(planned, shortages)));
-            return Answers.done(
-                    checks.checkCluster(CheckClusterRequest.getDefaultInstance(), Answers.withinMillis(withinMillis)));
+            return Responses.done(
+                    checks.checkCluster(CheckClusterRequest.getDefaultInstance(), Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);
         }
@@ -133,7 +133,7 @@ class CheckServiceTest {
         assertThat(check.getPartitions()).isEqualTo(3);
         assertThat(check.getReplicas()).isEqualTo(9);
         assertThat(check.getNodesList()).hasSize(3).allSatisfy(node -> {
-            assertThat(node.getAnswered()).isTrue();
+            assertThat(node.getResponded()).isTrue();
             assertThat(node.getDisks(0).getFreeBytes()).isEqualTo(50 * GIB);
         });
     }
@@ -364,7 +364,7 @@ class CheckServiceTest {
                 Optional.empty(),
                 Optional.of(new NodeId("n003")),
                 ReplicaInfo.Role.VOTER,
-                Move.Cause.ORDERED,
+                Move.Cause.MANUAL,
                 false,
                 System.currentTimeMillis() - 90_000);
         TestViews.offer(

@@ -102,7 +102,7 @@ class InfoReportTest {
         var node =
                 Node.newBuilder().setId("n2").setState(NodeState.NODE_STATE_UP).build();
         var status = report.node(node, Optional.of(told));
-        assertThat(status.getAnswered()).isTrue();
+        assertThat(status.getResponded()).isTrue();
         assertThat(status.getSecondaries()).isEqualTo(2);
         assertThat(status.getReplicasDown()).isOne();
         assertThat(status.getMaxLag()).isEqualTo(42);
@@ -121,7 +121,7 @@ class InfoReportTest {
                 .build();
         assertThat(new InfoReport("", partitions, Map.of())
                         .node(node, Optional.empty())
-                        .getAnswered())
+                        .getResponded())
                 .isFalse();
     }
 }

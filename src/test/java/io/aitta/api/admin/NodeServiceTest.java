@@ -1,8 +1,8 @@
 package io.aitta.api.admin;
 
-import static io.aitta.api.admin.Answers.done;
-import static io.aitta.api.admin.Answers.rejection;
-import static io.aitta.api.admin.Answers.soon;
+import static io.aitta.api.admin.Responses.done;
+import static io.aitta.api.admin.Responses.rejection;
+import static io.aitta.api.admin.Responses.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
@@ -171,8 +171,8 @@ class NodeServiceTest {
                 .as("those that both of them hold")
                 .containsExactly(0, 3);
 
-        evolve(new TopologyEvent.NodeOverridden(new NodeId("n002"), NodeOverrides.NONE.givenUp()));
-        evolve(new TopologyEvent.NodeOverridden(new NodeId("n003"), NodeOverrides.NONE.givenUp()));
+        evolve(new TopologyEvent.NodeOverridden(new NodeId("n002"), NodeOverrides.NONE.declaredLost()));
+        evolve(new TopologyEvent.NodeOverridden(new NodeId("n003"), NodeOverrides.NONE.declaredLost()));
         assertThat(done(remove("n001", true, true)).getLostList())
                 .extracting(PartitionName::getPartition)
                 .containsExactly(0);

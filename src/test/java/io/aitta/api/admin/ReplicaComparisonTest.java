@@ -57,12 +57,12 @@ class ReplicaComparisonTest {
     }
 
     private CompareReplicasResponse compare(String of) {
-        return Answers.done(comparison.compareReplicas(
+        return Responses.done(comparison.compareReplicas(
                 CompareReplicasRequest.newBuilder()
                         .setTable("users")
                         .setComparison(of)
                         .build(),
-                Answers.withinMillis(5_000)));
+                Responses.withinMillis(5_000)));
     }
 
     @Test
@@ -152,7 +152,7 @@ class ReplicaComparisonTest {
                 .setTable("users")
                 .setPartition(1)
                 .build();
-        assertThat(Answers.rejection(() -> comparison.compareReplicas(absent, Answers.soon()))
+        assertThat(Responses.rejection(() -> comparison.compareReplicas(absent, Responses.soon()))
                         .reason())
                 .isEqualTo("PARTITION_NOT_FOUND");
     }

@@ -1,8 +1,8 @@
 package io.aitta.api.admin;
 
-import static io.aitta.api.admin.Answers.done;
-import static io.aitta.api.admin.Answers.rejection;
-import static io.aitta.api.admin.Answers.soon;
+import static io.aitta.api.admin.Responses.done;
+import static io.aitta.api.admin.Responses.rejection;
+import static io.aitta.api.admin.Responses.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
@@ -120,7 +120,7 @@ class ReplicaServiceTest {
                 .setTable("users")
                 .setAcceptLoss(true)
                 .build();
-        assertThat(Answers.rejection(() -> replicas.recoverPartition(recovery, soon())))
+        assertThat(Responses.rejection(() -> replicas.recoverPartition(recovery, soon())))
                 .hasMessageContaining("may have a working primary");
     }
 
@@ -133,7 +133,7 @@ class ReplicaServiceTest {
                 .setFrom("n001")
                 .setTo("n004")
                 .build();
-        assertThat(Answers.rejection(() -> replicas.migrate(request, soon())))
+        assertThat(Responses.rejection(() -> replicas.migrate(request, soon())))
                 .hasMessageContaining("the replica has 90 MiB, but node n004 can take only 80 MiB more");
         assertThat(submitted).isEmpty();
 
@@ -203,7 +203,7 @@ class ReplicaServiceTest {
     private List<Boolean> copying() {
         var request = live();
         return done(replicas.listPartitions(request, soon())).getPartitions(0).getReplicasList().stream()
-                .map(replica -> replica.getState().getCopying())
+                .map(replica -> replica.getState().getReceivingSnapshot())
                 .toList();
     }
 
@@ -240,10 +240,10 @@ class ReplicaServiceTest {
                 "n004",
                 new ReplicaReport(FIRST, false, Role.LEARNER, Optional.of(N1), 7, 0, 0, 0, 300, 1_000, false, false));
         var copying = migration();
-        assertThat(copying.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_COPYING);
+        assertThat(copying.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
         assertThat(copying.getPercent()).isEqualTo(27);
-        assertThat(copying.getCopiedBytes()).isEqualTo(300);
-        assertThat(copying.getCopyBytes()).isEqualTo(1_000);
+        assertThat(copying.getReceivedBytes()).isEqualTo(300);
+        assertThat(copying.getSnapshotBytes()).isEqualTo(1_000);
         assertThat(copying.getLag()).isEqualTo(100);
 
         nodes.replica(
@@ -263,14 +263,14 @@ class ReplicaServiceTest {
 
         var four = Membership.ofVoters(N1, N2, N3, N4);
         group(N1, four, true, null, Map.of(N4, new Peer(new LogIndex(100), true, false, false)));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_HANDING_OVER);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_PRIMARY_TRANSFER);
         assertThat(migration().getPercent()).isEqualTo(100);
         group(N4, four, false, null, Map.of());
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         group(N4, Membership.ofVoters(N2, N3, N4), false, null, Map.of());
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         evolve(new TopologyEvent.MoveCancelled(1));
-        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_TAKING_BACK);
+        assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_ROLLING_BACK);
     }
 
     @Test
@@ -285,7 +285,7 @@ class ReplicaServiceTest {
             assertThat(ended.getEndedMillis()).isEqualTo(77);
             assertThat(ended.getLearner()).isTrue();
             assertThat(ended.getFrom()).isEmpty();
-            assertThat(ended.getCause()).isEqualTo(MoveCause.MOVE_CAUSE_ORDERED);
+            assertThat(ended.getCause()).isEqualTo(MoveCause.MOVE_CAUSE_MANUAL);
         });
     }
 
@@ -338,7 +338,7 @@ class ReplicaServiceTest {
 
     @Test
     void a_transfer_that_takes_too_long_is_reported_as_in_progress() {
-        assertThat(done(replicas.transferPrimary(transferTo("n002"), Answers.withinMillis(150)))
+        assertThat(done(replicas.transferPrimary(transferTo("n002"), Responses.withinMillis(150)))
                         .getDone())
                 .isFalse();
         commandResponse = new OrchestratorReply.Rejected("NOT_A_REPLICA", "n004 holds none");
@@ -498,7 +498,7 @@ class ReplicaServiceTest {
     }
 
     private void begin(Optional<NodeId> to, Optional<NodeId> from, ReplicaInfo.Role role) {
-        evolve(new TopologyEvent.MovesBegun(List.of(new Move(1, FIRST, to, from, role, Move.Cause.ORDERED, false, 5))));
+        evolve(new TopologyEvent.MovesBegun(List.of(new Move(1, FIRST, to, from, role, Move.Cause.MANUAL, false, 5))));
     }
 
     private void evolve(TopologyEvent event) {

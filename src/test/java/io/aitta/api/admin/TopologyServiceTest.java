@@ -1,7 +1,7 @@
 package io.aitta.api.admin;
 
-import static io.aitta.api.admin.Answers.done;
-import static io.aitta.api.admin.Answers.rejection;
+import static io.aitta.api.admin.Responses.done;
+import static io.aitta.api.admin.Responses.rejection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;

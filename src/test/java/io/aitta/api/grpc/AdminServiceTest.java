@@ -1,6 +1,6 @@
 package io.aitta.api.grpc;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ErrorReason;

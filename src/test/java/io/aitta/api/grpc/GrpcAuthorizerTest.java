@@ -410,7 +410,7 @@ class GrpcAuthorizerTest {
         String nextOutcome() throws Exception {
             byte[] message = messages.poll(20, TimeUnit.SECONDS);
             assertThat(message).as("a response; the session: %s", ended).isNotNull();
-            return PipelineResponse.parseFrom(message).getAnswers(0).getError().getReason();
+            return PipelineResponse.parseFrom(message).getResults(0).getError().getReason();
         }
 
         Status status() {

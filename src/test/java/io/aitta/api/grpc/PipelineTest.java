@@ -13,7 +13,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiSetRequest;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -66,7 +66,7 @@ class PipelineTest {
     void each_call_gets_a_response_with_its_id() {
         var session = new Session();
         session.send(set(7, "a"), set(8, "b"));
-        assertThat(session.responses(2)).extracting(PipelineAnswer::getId).containsExactlyInAnyOrder(7L, 8L);
+        assertThat(session.responses(2)).extracting(PipelineResult::getId).containsExactlyInAnyOrder(7L, 8L);
         session.send(get(9, "a"), get(10, "none"));
         var responses = session.responses(4);
         assertThat(responses.get(2).getGet().getValue().toStringUtf8()).isEqualTo("value of a");
@@ -80,7 +80,7 @@ class PipelineTest {
         session.send(set(1, "slow"));
         Eventually.holds(() -> assertThat(held).hasSize(1));
         session.send(get(2, "a"));
-        assertThat(session.responses(1)).extracting(PipelineAnswer::getId).containsExactly(2L);
+        assertThat(session.responses(1)).extracting(PipelineResult::getId).containsExactly(2L);
     }
 
     @Test
@@ -143,7 +143,7 @@ class PipelineTest {
         Eventually.holds(() -> assertThat(held).hasSize(1));
         session.send(get(0, "a"), get(5, "a"), call(6).build(), get(7, "a"));
         var responses = session.responses(4);
-        assertThat(responses.stream().filter(PipelineAnswer::hasError).map(response -> response.getError()
+        assertThat(responses.stream().filter(PipelineResult::hasError).map(response -> response.getError()
                         .getReason()))
                 .containsExactly("BAD_PIPELINE_CALL", "BAD_PIPELINE_CALL", "BAD_PIPELINE_CALL");
         assertThat(respond(7, responses).hasGet()).isTrue();
@@ -354,7 +354,7 @@ class PipelineTest {
         int calls = 20_000;
         session.send(
                 LongStream.rangeClosed(1, calls).mapToObj(id -> get(id, "a")).toArray(PipelineCall[]::new));
-        assertThat(session.responses(calls)).extracting(PipelineAnswer::getId).doesNotHaveDuplicates();
+        assertThat(session.responses(calls)).extracting(PipelineResult::getId).doesNotHaveDuplicates();
     }
 
     @Test
@@ -432,14 +432,14 @@ class PipelineTest {
                 .build();
     }
 
-    private static PipelineAnswer respond(long id, List<PipelineAnswer> responses) {
+    private static PipelineResult respond(long id, List<PipelineResult> responses) {
         return responses.stream()
                 .filter(response -> response.getId() == id)
                 .findFirst()
                 .orElseThrow();
     }
 
-    private static String errorOf(long id, List<PipelineAnswer> responses) {
+    private static String errorOf(long id, List<PipelineResult> responses) {
         return respond(id, responses).getError().getReason();
     }
 
@@ -475,11 +475,11 @@ class PipelineTest {
         }
 
         /** Waits until {@code count} responses have arrived and returns them. Fails if there are more. */
-        List<PipelineAnswer> responses(int count) {
-            List<PipelineAnswer> responses = new ArrayList<>();
+        List<PipelineResult> responses(int count) {
+            List<PipelineResult> responses = new ArrayList<>();
             Eventually.holds(() -> {
                 responses.clear();
-                messages.forEach(message -> responses.addAll(message.getAnswersList()));
+                messages.forEach(message -> responses.addAll(message.getResultsList()));
                 assertThat(responses.size())
                         .as("responses; the session: %s", ended)
                         .isGreaterThanOrEqualTo(count);

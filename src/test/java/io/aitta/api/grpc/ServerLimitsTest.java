@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
-import io.aitta.api.Refusals;
+import io.aitta.api.Rejections;
 import io.aitta.node.config.GrpcSettings;
 import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.Authorizer;
@@ -112,7 +112,7 @@ class ServerLimitsTest {
                 .setTable("default")
                 .setKey(ByteString.copyFromUtf8("k"))
                 .build();
-        var rejected = Refusals.rejected(() -> {
+        var rejected = Rejections.rejected(() -> {
             for (int i = 0; i < 100; i++) {
                 kv.get(get);
             }
@@ -120,7 +120,7 @@ class ServerLimitsTest {
         rejected.with(Code.RESOURCE_EXHAUSTED, "QUOTA_EXCEEDED")
                 .saying("'default'")
                 .toBeRetried();
-        Refusals.rejected(() -> kv.get(get.toBuilder().setTable("other").build()))
+        Rejections.rejected(() -> kv.get(get.toBuilder().setTable("other").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
     }
 
@@ -152,8 +152,8 @@ class ServerLimitsTest {
         while (got < 50) {
             var response = responses.poll(20, TimeUnit.SECONDS);
             assertThat(response).isNotNull();
-            got += response.getAnswersCount();
-            rejected += (int) response.getAnswersList().stream()
+            got += response.getResultsCount();
+            rejected += (int) response.getResultsList().stream()
                     .filter(reply -> reply.getError().getReason().equals("QUOTA_EXCEEDED")
                             && reply.getError().getRetryMillis() > 0)
                     .count();

@@ -149,7 +149,7 @@ class StreamingFuzzTest {
         session.call.halfClose();
         assertThat(session.status().isOk()).as("%s", session.status()).isTrue();
         assertThat(replies).hasSize(1);
-        var reply = replies.get(0).getAnswers(0);
+        var reply = replies.get(0).getResults(0);
         assertThat(reply.getId()).isEqualTo(7);
         if (reply.hasError()) {
             var error = reply.getError();
@@ -213,8 +213,8 @@ class StreamingFuzzTest {
             var codes = new ArrayList<Code>();
             int replies = 0;
             for (var response : session.received()) {
-                replies += response.getAnswersCount();
-                response.getAnswersList().stream()
+                replies += response.getResultsCount();
+                response.getResultsList().stream()
                         .filter(reply -> reply.hasError())
                         .map(reply ->
                                 Status.fromCodeValue(reply.getError().getCode()).getCode())

@@ -1,6 +1,6 @@
 package io.aitta.api.grpc;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static io.aitta.api.grpc.RawHttp2.DATA;
 import static io.aitta.api.grpc.RawHttp2.END_HEADERS;
 import static io.aitta.api.grpc.RawHttp2.HEADERS;

@@ -1,6 +1,6 @@
 package io.aitta.api.keys;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static io.aitta.api.Requests.append;
 import static io.aitta.api.Requests.delete;
 import static io.aitta.api.Requests.exists;

@@ -1,6 +1,6 @@
 package io.aitta.api.keys;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static io.aitta.api.Requests.delete;
 import static io.aitta.api.Requests.get;
 import static io.aitta.api.Requests.set;
@@ -10,14 +10,14 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
-import io.aitta.api.Refusals;
+import io.aitta.api.Rejections;
 import io.aitta.common.KeyHash;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.RefusedOutcome;
+import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.KvGrpc;
@@ -198,7 +198,7 @@ class KvServiceTest {
                     case DEADLINE_EXCEEDED -> Code.DEADLINE_EXCEEDED;
                 };
         var rejections =
-                new Refusals[] {rejected(() -> kv.set(set("k", "v").build())), rejected(() -> kv.get(get("k").build()))
+                new Rejections[] {rejected(() -> kv.set(set("k", "v").build())), rejected(() -> kv.get(get("k").build()))
                 };
         for (var rejection : rejections) {
             rejection.with(code, reason.name()).saying("because");
@@ -220,7 +220,7 @@ class KvServiceTest {
     @Test
     void what_a_replica_rejects_when_applying_passes_through() {
         var rejection = Outcome.newBuilder()
-                .setRefused(RefusedOutcome.newBuilder()
+                .setRejected(RejectedOutcome.newBuilder()
                         .setReason("SESSION_EXPIRED")
                         .setMessage("begin a new one")
                         .setSessionsFromMillis(77));

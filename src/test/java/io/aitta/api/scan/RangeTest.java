@@ -1,6 +1,6 @@
 package io.aitta.api.scan;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -12,7 +12,7 @@ import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.RefusedOutcome;
+import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.FlushRequest;
@@ -168,7 +168,7 @@ class RangeTest {
     private static WriteReply rejectedWhenApplied(String reason) {
         return new WriteReply.Done(
                 Outcome.newBuilder()
-                        .setRefused(RefusedOutcome.newBuilder()
+                        .setRejected(RejectedOutcome.newBuilder()
                                 .setReason(reason)
                                 .setMessage("no")
                                 .setSessionsFromMillis(reason.equals("SESSION_EXPIRED") ? 77 : 0))

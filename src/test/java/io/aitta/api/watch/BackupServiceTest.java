@@ -1,6 +1,6 @@
 package io.aitta.api.watch;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -19,7 +19,7 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -68,36 +68,36 @@ class BackupServiceTest {
                 .build();
     }
 
-    private List<BackupPiece> read(Optional<BackupPosition> after) {
+    private List<BackupRecord> read(Optional<BackupPosition> after) {
         var request = ReadPartitionRequest.newBuilder().setTable("default").setPartition(PARTITION);
         after.ifPresent(request::setAfter);
-        var pieces = new ArrayList<BackupPiece>();
+        var records = new ArrayList<BackupRecord>();
         BackupGrpc.newBlockingStub(open.channel)
                 .withDeadlineAfter(20, TimeUnit.SECONDS)
                 .readPartition(request.build())
-                .forEachRemaining(pieces::add);
-        assertThat(pieces.get(0).hasBegin()).isTrue();
-        assertThat(pieces.get(0).getBegin().getPartition()).isEqualTo(PARTITION);
-        assertThat(pieces.get(0).getBegin().getTableEpoch()).isEqualTo(1);
-        var end = pieces.get(pieces.size() - 1);
+                .forEachRemaining(records::add);
+        assertThat(records.get(0).hasBegin()).isTrue();
+        assertThat(records.get(0).getBegin().getPartition()).isEqualTo(PARTITION);
+        assertThat(records.get(0).getBegin().getTableEpoch()).isEqualTo(1);
+        var end = records.get(records.size() - 1);
         assertThat(end.hasEnd()).isTrue();
         assertThat(end.getEnd().getPosition()).isEqualTo(position(7, 2));
         assertThat(end.getEnd().getTimestampMillis()).isEqualTo(1_000);
-        assertThat(end.getEnd().getEvents()).isEqualTo(events(pieces).size());
+        assertThat(end.getEnd().getEvents()).isEqualTo(events(records).size());
         Eventually.holds(() ->
                 assertThat(scans.snapshots).as("snapshots that are still kept").isEmpty());
         Eventually.holds(() -> assertThat(open.admission.streams()).isZero());
-        return pieces;
+        return records;
     }
 
-    private static List<Event> events(List<BackupPiece> pieces) {
-        return pieces.stream()
-                .flatMap(piece -> piece.getEvents().getEventsList().stream())
+    private static List<Event> events(List<BackupRecord> records) {
+        return records.stream()
+                .flatMap(record -> record.getEvents().getEventsList().stream())
                 .toList();
     }
 
-    private static boolean isWhole(List<BackupPiece> pieces) {
-        return pieces.get(0).getBegin().getWhole();
+    private static boolean isWhole(List<BackupRecord> records) {
+        return records.get(0).getBegin().getWhole();
     }
 
     @Test
@@ -135,13 +135,13 @@ class BackupServiceTest {
         var keys = put(50);
         scans.put(keys.get(4), new Value(new byte[] {1}, 9, 12_345));
         scans.pageRows = 7;
-        var pieces = read(Optional.empty());
-        assertThat(isWhole(pieces)).isTrue();
-        assertThat(events(pieces))
+        var records = read(Optional.empty());
+        assertThat(isWhole(records)).isTrue();
+        assertThat(events(records))
                 .extracting(event -> event.getKey().toStringUtf8())
                 .containsExactlyElementsOf(keys);
-        assertThat(events(pieces)).allMatch(event -> event.getKind() == Event.Kind.KIND_SET);
-        assertThat(events(pieces).get(4).getExpiresAtMillis())
+        assertThat(events(records)).allMatch(event -> event.getKind() == Event.Kind.KIND_SET);
+        assertThat(events(records).get(4).getExpiresAtMillis())
                 .as("its time is over, and it is there all the same")
                 .isEqualTo(12_345);
         assertThat(scans.asked.get(0).level()).isEqualTo(ReadLevel.STRONG);
@@ -153,9 +153,9 @@ class BackupServiceTest {
 
     @Test
     void anEmptyPartitionIsABeginAndAnEnd() {
-        var pieces = read(Optional.empty());
-        assertThat(events(pieces)).isEmpty();
-        assertThat(isWhole(pieces)).isTrue();
+        var records = read(Optional.empty());
+        assertThat(events(records)).isEmpty();
+        assertThat(isWhole(records)).isTrue();
     }
 
     private void change(int fromIndex, int toIndex) {
@@ -175,11 +175,11 @@ class BackupServiceTest {
     void anIncrementalReadReturnsTheChangesUpToTheSnapshot() {
         put(20);
         change(1, 7);
-        var pieces = read(Optional.of(position(4, 2)));
-        assertThat(isWhole(pieces)).isFalse();
-        assertThat(pieces.get(0).getBegin().getAfterIndex()).isEqualTo(4);
-        assertThat(events(pieces)).extracting(Event::getIndex).containsExactly(5L, 6L, 7L);
-        assertThat(events(pieces)).allMatch(event -> event.getTimestampMillis() == 1_000 + event.getIndex());
+        var records = read(Optional.of(position(4, 2)));
+        assertThat(isWhole(records)).isFalse();
+        assertThat(records.get(0).getBegin().getAfterIndex()).isEqualTo(4);
+        assertThat(events(records)).extracting(Event::getIndex).containsExactly(5L, 6L, 7L);
+        assertThat(events(records)).allMatch(event -> event.getTimestampMillis() == 1_000 + event.getIndex());
         assertThat(scans.asked).isEmpty();
     }
 
@@ -189,9 +189,9 @@ class BackupServiceTest {
         put(20);
         change(1, 3);
         for (long after : List.of(4L, 7L)) {
-            var pieces = read(Optional.of(position(after, 2)));
-            assertThat(isWhole(pieces)).isFalse();
-            assertThat(pieces).hasSize(2);
+            var records = read(Optional.of(position(after, 2)));
+            assertThat(isWhole(records)).isFalse();
+            assertThat(records).hasSize(2);
         }
         assertThat(scans.asked).isEmpty();
         assertThat(scans.changesAsked).isEqualTo(2);
@@ -201,10 +201,10 @@ class BackupServiceTest {
     void changesThatAreNoLongerKeptAreReplacedByAFullRead() {
         var keys = put(20);
         scans.changesAfter = 5;
-        var pieces = read(Optional.of(position(4, 2)));
-        assertThat(isWhole(pieces)).isTrue();
-        assertThat(pieces.get(0).getBegin().getAfterIndex()).isZero();
-        assertThat(events(pieces))
+        var records = read(Optional.of(position(4, 2)));
+        assertThat(isWhole(records)).isTrue();
+        assertThat(records.get(0).getBegin().getAfterIndex()).isZero();
+        assertThat(events(records))
                 .extracting(event -> event.getKey().toStringUtf8())
                 .containsExactlyElementsOf(keys);
     }
@@ -290,14 +290,14 @@ class BackupServiceTest {
                 .endpoints("127.0.0.1:" + open.server.address().getPort())
                 .build()) {
             try (var stream = client.readPartition("default", PARTITION, Optional.empty())) {
-                var pieces = new ArrayList<BackupPiece>();
+                var records = new ArrayList<BackupRecord>();
                 for (var next = stream.next(Duration.ofSeconds(10));
                         next.isPresent();
                         next = stream.next(Duration.ofSeconds(10))) {
-                    pieces.add(next.get());
+                    records.add(next.get());
                 }
-                assertThat(events(pieces)).hasSize(10);
-                assertThat(pieces.get(pieces.size() - 1).hasEnd()).isTrue();
+                assertThat(events(records)).hasSize(10);
+                assertThat(records.get(records.size() - 1).hasEnd()).isTrue();
             }
             scans.onScan =
                     ask -> ask.query().snapshot().isEmpty() ? null : new Rejection(Reason.SCAN_EXPIRED, "too slow");
@@ -307,7 +307,7 @@ class BackupServiceTest {
                                 // Read on: the stream must fail before its end.
                             }
                         })
-                        .isInstanceOf(AittaException.Refused.class)
+                        .isInstanceOf(AittaException.Rejected.class)
                         .hasMessageContaining("too slow");
             }
         }

@@ -7,7 +7,7 @@ import com.google.rpc.ErrorInfo;
 import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
-import io.aitta.api.Refusals;
+import io.aitta.api.Rejections;
 import io.aitta.api.StreamReader;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
@@ -171,7 +171,7 @@ class ChangeWatchTest {
         open.changes.forgetUpTo(partition(5), 8);
         var late = watch(WatchRequest.newBuilder().setToken(first.seen.get(0).getToken()), 1);
         Eventually.holds(() -> assertThat(late.failure).isNotNull());
-        var rejection = new Refusals(late.failure).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
+        var rejection = new Rejections(late.failure).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
         var oldest = ByteString.copyFrom(Base64.getDecoder()
                 .decode(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataOrThrow("oldest_token")));
         var again = watch(WatchRequest.newBuilder().setToken(oldest), Integer.MAX_VALUE);
@@ -192,7 +192,7 @@ class ChangeWatchTest {
         open.changes.forgetUpTo(partition(3), 199);
         slow.request(1_000);
         Eventually.holds(() -> assertThat(slow.failure).isNotNull());
-        new Refusals(slow.failure).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
+        new Rejections(slow.failure).with(Code.FAILED_PRECONDITION, "TOKEN_EXPIRED");
         assertThat(slow.events()).hasSizeLessThan(100);
     }
 
@@ -300,7 +300,7 @@ class ChangeWatchTest {
         open.topology.publish(old);
         var again = watch(WatchRequest.newBuilder().setToken(watcher.lastToken()), 1);
         Eventually.holds(() -> assertThat(again.failure).isNotNull());
-        new Refusals(again.failure)
+        new Rejections(again.failure)
                 .with(Code.UNAVAILABLE, "PARTITION_NOT_FOUND")
                 .toBeRetried();
     }
@@ -312,7 +312,7 @@ class ChangeWatchTest {
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
         open.changes.rejectAll(Reason.NO_QUORUM);
         Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
-        new Refusals(watcher.failure).with(Code.UNAVAILABLE, "NO_QUORUM").toBeRetried();
+        new Rejections(watcher.failure).with(Code.UNAVAILABLE, "NO_QUORUM").toBeRetried();
 
         var other = watch(WatchRequest.newBuilder(), 10);
         other.stands();
@@ -320,13 +320,13 @@ class ChangeWatchTest {
         open.topology.publish(FakeTopology.of(4, "another", 16));
         open.changes.rejectAll(Reason.PARTITION_NOT_FOUND);
         Eventually.holds(() -> assertThat(other.failure).isNotNull());
-        new Refusals(other.failure).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
+        new Rejections(other.failure).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
     }
 
     private void rejected(WatchRequest.Builder request, Code code, String reason) {
         var watcher = watch(request, 1);
         Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
-        new Refusals(watcher.failure).with(code, reason);
+        new Rejections(watcher.failure).with(code, reason);
     }
 
     private Watcher watch(WatchRequest.Builder request, int wanted) {

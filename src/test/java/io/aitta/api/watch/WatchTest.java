@@ -1,12 +1,12 @@
 package io.aitta.api.watch;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.Eventually;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
-import io.aitta.api.Refusals;
+import io.aitta.api.Rejections;
 import io.aitta.api.StreamReader;
 import io.aitta.client.AittaClient;
 import io.aitta.proto.v1.AdminGrpc;
@@ -188,7 +188,7 @@ class WatchTest {
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(2));
         var third = watch(0, 1);
         Eventually.holds(() -> assertThat(third.failure).isNotNull());
-        new Refusals(third.failure).with(Code.RESOURCE_EXHAUSTED, "OVERLOADED").saying("aitta.limits.watch-streams");
+        new Rejections(third.failure).with(Code.RESOURCE_EXHAUSTED, "OVERLOADED").saying("aitta.limits.watch-streams");
         first.cancel();
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(1));
         var fourth = watch(0, 1);
@@ -203,7 +203,7 @@ class WatchTest {
         Eventually.holds(() -> assertThat(watcher.epochs()).hasSize(1));
         open.server.close(Duration.ofSeconds(20)).toCompletableFuture().get(10, TimeUnit.SECONDS);
         Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
-        new Refusals(watcher.failure).with(Code.UNAVAILABLE, "STOPPING");
+        new Rejections(watcher.failure).with(Code.UNAVAILABLE, "STOPPING");
         assertThat(open.topology.listeners).isEmpty();
     }
 

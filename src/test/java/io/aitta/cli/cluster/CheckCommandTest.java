@@ -38,7 +38,7 @@ class CheckCommandTest extends SingleNodeFixture {
             .setReplicas(6)
             .addNodes(NodeVitals.newBuilder()
                     .setNode("n1")
-                    .setAnswered(true)
+                    .setResponded(true)
                     .setEpoch(50)
                     .setClockAheadMillis(-3)
                     .setClockUncertaintyMillis(1)
@@ -61,7 +61,7 @@ class CheckCommandTest extends SingleNodeFixture {
         assertThat(result.status()).isZero();
         assertThat(shell.run("-o", "json", "check").out())
                 .isEqualTo("{\"verdict\":\"healthy\",\"epoch\":50,\"partitions\":2,\"replicas\":6,\"findings\":[],"
-                        + "\"findings_left_out\":0,\"nodes\":[{\"node\":\"n1\",\"answered\":true,\"epoch\":50,"
+                        + "\"findings_left_out\":0,\"nodes\":[{\"node\":\"n1\",\"responded\":true,\"epoch\":50,"
                         + "\"clock_ahead_millis\":-3,\"clock_uncertainty_millis\":1,"
                         + "\"disks\":[{\"path\":\"/data\",\"free_bytes\":5,\"total_bytes\":10}]}]}\n");
     }

@@ -52,7 +52,7 @@ class InfoCommandsTest extends SingleNodeFixture {
                         .addNodes(NodeStatus.newBuilder()
                                 .setNode("n1")
                                 .setState(NodeState.NODE_STATE_UP)
-                                .setAnswered(true)
+                                .setResponded(true)
                                 .setTraffic(TRAFFIC)
                                 .setPrimaries(6)
                                 .setSecondaries(10)
@@ -93,7 +93,7 @@ class InfoCommandsTest extends SingleNodeFixture {
         assertThat(json.at("/tables/0/under_replicated").asInt()).isEqualTo(2);
         assertThat(json.at("/nodes/0/disk_free_bytes").asLong()).isEqualTo(4L << 30);
         assertThat(json.at("/nodes/1/state").asText()).isEqualTo("down");
-        assertThat(json.at("/nodes/1/answered").asBoolean()).isFalse();
+        assertThat(json.at("/nodes/1/responded").asBoolean()).isFalse();
     }
 
     @Test

@@ -145,7 +145,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                                         .setReadsPerSecond(0.2)
                                         .setUptimeMillis(90_061_500)))
                         .addPartitions(whole().setMigration(2))
-                        .addMigrations(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50))
+                        .addMigrations(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50))
                         .build());
         shell.run("node", "describe", "n1")
                 .prints(
@@ -165,8 +165,8 @@ class LiveCommandsTest extends SingleNodeFixture {
                 TABLE  PARTITION  ROLE     STATE  LOG INDEX  LAG  MOVE
                 users          3  primary  ok           100    0  #2
 
-                ID  PARTITION  MOVE      CAUSE  PHASE    DONE                     LAG  COPIED
-                 2  users/3    n1 -> n4  drain  copying  [========        ] 50 %    0  -
+                ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED
+                 2  users/3    n1 -> n4  drain  snapshot  [========        ] 50 %    0  -
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "node", "describe", "n1").out());
@@ -210,21 +210,21 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .setMigration(12);
         away.getReplicasBuilder(1).clearState();
         away.getReplicasBuilder(2).getStateBuilder().setFailed(true);
-        away.getReplicasBuilder(3).getStateBuilder().setCopying(true);
+        away.getReplicasBuilder(3).getStateBuilder().setReceivingSnapshot(true);
         partitionsAre(whole(), away);
         shell.run("partition", "list", "--live")
                 .prints(
                         """
-                TABLE  PARTITION  STATE     TERM  PRIMARY       INDEX  OTHERS                              MOVE
-                users          3  active       7  n1              100  n2 -12, n3                          -
-                users          3  slowdown     7  n1       1000000000  n2 silent, n3 failed, (n4) copying  #12
+                TABLE  PARTITION  STATE     TERM  PRIMARY       INDEX  OTHERS                               MOVE
+                users          3  active       7  n1              100  n2 -12, n3                           -
+                users          3  slowdown     7  n1       1000000000  n2 silent, n3 failed, (n4) snapshot  #12
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "partition", "list", "--live").out());
         assertThat(json.at("/partitions/1/state").asText()).isEqualTo("slowdown");
         assertThat(json.at("/partitions/1/replicas/1").toString())
                 .isEqualTo("{\"node\":\"n2\",\"role\":\"secondary\",\"known\":false,\"term\":0,\"log_index\":0,"
-                        + "\"applied_index\":0,\"lag\":0,\"failed\":false,\"copying\":false,\"put_back\":false}");
+                        + "\"applied_index\":0,\"lag\":0,\"failed\":false,\"receiving_snapshot\":false,\"restored\":false}");
         shell.run("partition", "list", "--table", "users");
         assertThat(proxy.received(ListPartitionsRequest.class))
                 .extracting(received -> ((ListPartitionsRequest) received.request()).getTable())
@@ -269,9 +269,9 @@ class LiveCommandsTest extends SingleNodeFixture {
         var response = moves(
                         move(1, "n1", "n4", MigrationPhase.MIGRATION_PHASE_CANCELLED, 100)
                                 .setMessage("asked for"),
-                        move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 52)
-                                .setCopiedBytes(12_900_000)
-                                .setCopyBytes(24_000_000),
+                        move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 52)
+                                .setReceivedBytes(12_900_000)
+                                .setSnapshotBytes(24_000_000),
                         move(31, "", "n5", MigrationPhase.MIGRATION_PHASE_CATCHING_UP, 90)
                                 .setLearner(true)
                                 .setLag(1_204))
@@ -283,14 +283,14 @@ class LiveCommandsTest extends SingleNodeFixture {
         shell.run("migrations", "--all")
                 .prints(
                         """
-                ID  PARTITION  MOVE      CAUSE  RESULT     BEGUN (UTC)          TOOK
+                ID  PARTITION  MOVE      CAUSE  RESULT     STARTED (UTC)        TOOK
                  1  users/3    n1 -> n4  drain  cancelled  2023-11-14 22:13:20  1m5s
                 1: asked for
 
                 ID  PARTITION  MOVE           CAUSE  PHASE        DONE                      LAG  COPIED
-                 2  users/3    n1 -> n4       drain  copying      [========        ] 52 %     0  12.3 MiB of 22.9 MiB
+                 2  users/3    n1 -> n4       drain  snapshot     [========        ] 52 %     0  12.3 MiB of 22.9 MiB
                 31  users/3    +n5 (learner)  drain  catching up  [==============  ] 90 %  1204  -
-                2 moves under way, 4 more planned; balancing is paused
+                2 moves in progress, 4 more planned; balancing is paused
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "migrations", "--all").out());
@@ -306,14 +306,14 @@ class LiveCommandsTest extends SingleNodeFixture {
     void movesAreFollowedUntilNoneIsLeft() {
         proxy.stub(
                 ListMigrationsRequest.class,
-                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
-                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         shell.run("migrations", "--follow", "--until-done")
                 .prints(
                         """
-                move 2: users/3 n1 -> n4 (drain) copying, 50 %
-                1 move under way
+                move 2: users/3 n1 -> n4 (drain) snapshot, 50 %
+                1 move in progress
                 move 2: users/3 n1 -> n4 (drain) done after 1m5s
                 nothing is being moved
                 """);
@@ -323,8 +323,8 @@ class LiveCommandsTest extends SingleNodeFixture {
     void followingMovesInJsonPrintsALineForEachChange() {
         proxy.stub(
                 ListMigrationsRequest.class,
-                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
-                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
+                moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         var result = shell.run("-o", "json", "migrations", "--follow", "--all", "--until-done");
         assertThat(result.out().lines()).hasSize(2).allMatch(line -> line.startsWith("{\"epoch\":50,\"migrations\":["));
@@ -574,7 +574,7 @@ class LiveCommandsTest extends SingleNodeFixture {
         var late = whole();
         late.getReplicasBuilder(1).getStateBuilder().setLag(1_001);
         unhealthy("users/3 on node n2 lacks 1001 entries", late);
-        unhealthy("1 move under way", moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)));
+        unhealthy("1 move in progress", moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)));
         unhealthy(
                 "nothing is being moved, 2 more planned",
                 moves().toBuilder().setPlanned(2).build());

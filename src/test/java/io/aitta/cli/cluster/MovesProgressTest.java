@@ -19,11 +19,11 @@ class MovesProgressTest {
 
     private static final ListMigrationsResponse FIRST = moves(
             move(1, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100),
-            move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 50)
-                    .setCopiedBytes(2_000_000)
-                    .setCopyBytes(10_000_000));
+            move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)
+                    .setReceivedBytes(2_000_000)
+                    .setSnapshotBytes(10_000_000));
     private static final ListMigrationsResponse SECOND = moves(
-            move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 51).setLag(12));
+            move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 51).setLag(12));
     private static final ListMigrationsResponse LAST =
             moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100));
 
@@ -44,7 +44,7 @@ class MovesProgressTest {
                 .as("what had ended before is no news")
                 .isEqualTo(
                         """
-                move 2: users/3 n1 -> n4 (drain) copying, 50 %, 1.9 MiB of 9.5 MiB
+                move 2: users/3 n1 -> n4 (drain) snapshot, 50 %, 1.9 MiB of 9.5 MiB
                 1 left
                 """);
         progress.update("1 left", SECOND);
@@ -64,14 +64,14 @@ class MovesProgressTest {
         progress.update("1 left", FIRST);
         assertThat(shown())
                 .isEqualTo("\r" + CLEAR + "1 left\n" //
-                        + "ID  PARTITION  MOVE      CAUSE  PHASE    DONE                     LAG  COPIED\n"
-                        + " 2  users/3    n1 -> n4  drain  copying  [========        ] 50 %    0  1.9 MiB of 9.5 MiB\n"
+                        + "ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED\n"
+                        + " 2  users/3    n1 -> n4  drain  snapshot  [========        ] 50 %    0  1.9 MiB of 9.5 MiB\n"
                         + END);
         progress.update("1 left", SECOND);
         assertThat(shown())
                 .isEqualTo("\u001b[3A\r" + CLEAR + "1 left\n"
-                        + "ID  PARTITION  MOVE      CAUSE  PHASE    DONE                     LAG  COPIED\n"
-                        + " 2  users/3    n1 -> n4  drain  copying  [========        ] 51 %   12  -\n"
+                        + "ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED\n"
+                        + " 2  users/3    n1 -> n4  drain  snapshot  [========        ] 51 %   12  -\n"
                         + END);
         progress.update("0 left", LAST);
         assertThat(shown())

@@ -24,7 +24,7 @@ final class Replies {
                 .setCause(MoveCause.MOVE_CAUSE_DRAIN)
                 .setPhase(phase)
                 .setPercent(percent)
-                .setBegunMillis(1_700_000_000_000L)
+                .setStartedMillis(1_700_000_000_000L)
                 .setEndedMillis(percent == 100 ? 1_700_000_065_500L : 0);
     }
 

@@ -115,12 +115,12 @@ class CommandsTest extends SingleNodeFixture {
 
     @Test
     void ofManyKeysTheWorstGivesTheExitCode() throws Exception {
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "VALUE_TOO_LARGE", 0);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "VALUE_TOO_LARGE", 0);
         Result rejected = proxied.run("mset", "a", "1", "b", "2");
         expect(rejected, 2, "written 1 of 2\n");
         assertThat(rejected.err()).isEqualTo("aitta mset: key 'a': because of VALUE_TOO_LARGE (VALUE_TOO_LARGE)\n");
 
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "SESSION_EXPIRED", 0);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "SESSION_EXPIRED", 0);
         Result mixed = proxied.run("mget", "a", "nosuch", "b");
         expect(mixed, 3, "a (error: SESSION_EXPIRED)\nnosuch (not found)\nb\t2\n");
 

@@ -231,7 +231,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         shell.run("mdel", "a", "b").prints("removed 2 of 2\n");
         shell.run("mdel", "a").fails(1, "aitta mdel: key 'a' not found\n");
         shell.run("-o", "json", "mdel", "a").prints(1, "{\"deletes\":[{\"key\":\"a\",\"existed\":false}]}\n");
-        proxy.failEntriesOfNext(KeyError.Kind.KIND_REFUSED, "NOT_NOW", 0);
+        proxy.failEntriesOfNext(KeyError.Kind.KIND_REJECTED, "NOT_NOW", 0);
         proxied.run("mdel", "a").fails(3, "aitta mdel: key 'a': because of NOT_NOW (NOT_NOW)\n");
     }
 

@@ -13,7 +13,7 @@ import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ListTablesRequest;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -497,11 +497,11 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
                     .filter(one -> field.getJsonName().equalsIgnoreCase(one.getBareMethodName()))
                     .findFirst()
                     .orElseThrow();
-            var reply = PipelineAnswer.newBuilder().setId(call.getId());
+            var reply = PipelineResult.newBuilder().setId(call.getId());
             try {
                 call(port, untyped(method), (Message) call.getField(field))
                         .ifPresent(response -> send(reply.setField(
-                                PipelineAnswer.getDescriptor().findFieldByName(field.getName()), response)));
+                                PipelineResult.getDescriptor().findFieldByName(field.getName()), response)));
             } catch (StatusRuntimeException e) {
                 var error = Failures.error(e.getStatus(), e.getTrailers());
                 broken = error.getReason().isEmpty();
@@ -513,8 +513,8 @@ public final class GrpcProxy implements AfterEachCallback, AutoCloseable {
             }
         }
 
-        private void send(PipelineAnswer.Builder reply) {
-            client.onNext(PipelineResponse.newBuilder().addAnswers(reply).build());
+        private void send(PipelineResult.Builder reply) {
+            client.onNext(PipelineResponse.newBuilder().addResults(reply).build());
         }
 
         @Override

@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.KvGrpc;
-import io.aitta.proto.v1.PipelineAnswer;
+import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
@@ -129,7 +129,7 @@ class TransportTest {
                 .setReason("TABLE_NOT_FOUND")
                 .setMessage("there is no table t")
                 .build();
-        assertThat(failure(set("a", LONG))).isInstanceOf(Refused.class).hasMessage("there is no table t");
+        assertThat(failure(set("a", LONG))).isInstanceOf(Rejected.class).hasMessage("there is no table t");
         node.error = CallError.newBuilder()
                 .setCode(Status.Code.UNAVAILABLE.value())
                 .setReason("NO_QUORUM")
@@ -234,7 +234,7 @@ class TransportTest {
         assertThat(told.values()).allMatch(times -> times.get() == 1);
         assertThat(wrong).isEmpty();
         assertThat(kinds).contains("done", "OutcomeUnknown");
-        assertThat(transport.sweepAll()).as("calls under way").isFalse();
+        assertThat(transport.sweepAll()).as("calls in progress").isFalse();
     }
 
     private CompletableFuture<SetResponse> set(String key, Duration timeout) {
@@ -306,7 +306,7 @@ class TransportTest {
                             take(call, response);
                         }
                     }
-                    if (!broken && response.getAnswersCount() > 0) {
+                    if (!broken && response.getResultsCount() > 0) {
                         stream.onNext(response.build());
                     }
                 }
@@ -315,11 +315,11 @@ class TransportTest {
                     calls.add(call);
                     boolean applies = chaos == null || chaos.nextInt(40) > 0;
                     if (applies) {
-                        PipelineAnswer reply = respondOf(call);
+                        PipelineResult reply = respondOf(call);
                         if (hold) {
                             held.add(call);
                         } else if (chaos == null || chaos.nextInt(100) > 0) {
-                            response.addAnswers(reply);
+                            response.addResults(reply);
                         }
                     }
                     if (chaos != null && chaos.nextInt(120) == 0) {
@@ -339,8 +339,8 @@ class TransportTest {
             };
         }
 
-        private PipelineAnswer respondOf(PipelineCall call) {
-            var reply = PipelineAnswer.newBuilder().setId(call.getId());
+        private PipelineResult respondOf(PipelineCall call) {
+            var reply = PipelineResult.newBuilder().setId(call.getId());
             if (error != null) {
                 return reply.setError(error).build();
             }
@@ -356,13 +356,13 @@ class TransportTest {
 
         void respond(int place) {
             open.onNext(PipelineResponse.newBuilder()
-                    .addAnswers(respondOf(held.get(place)))
+                    .addResults(respondOf(held.get(place)))
                     .build());
         }
 
         void respondAllTogether() {
             var all = PipelineResponse.newBuilder();
-            held.forEach(call -> all.addAnswers(respondOf(call)));
+            held.forEach(call -> all.addResults(respondOf(call)));
             open.onNext(all.build());
         }
 

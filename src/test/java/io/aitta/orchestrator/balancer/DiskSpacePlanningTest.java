@@ -39,8 +39,8 @@ class DiskSpacePlanningTest {
     }
 
     @Test
-    void aMoveUnderWayHoldsItsSpace() {
-        world.balance("t").begin(PlannedMove.replace(world.partition("t", 0).id(), id("n1"), id("n4"), Cause.ORDERED));
+    void aMoveInProgressHoldsItsSpace() {
+        world.balance("t").begin(PlannedMove.replace(world.partition("t", 0).id(), id("n1"), id("n4"), Cause.MANUAL));
         assertThat(world.planned()).isEmpty();
     }
 

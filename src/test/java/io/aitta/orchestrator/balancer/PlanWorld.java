@@ -139,7 +139,7 @@ final class PlanWorld {
     }
 
     PlanWorld pauseBalancing() {
-        moves = new Moves(moves.begun(), moves.underWay(), moves.ended(), true);
+        moves = new Moves(moves.begun(), moves.inProgress(), moves.ended(), true);
         return this;
     }
 
@@ -148,10 +148,10 @@ final class PlanWorld {
         return this;
     }
 
-    /** Begins a move, which stays under way. */
+    /** Begins a move, which stays in progress. */
     PlanWorld begin(PlannedMove move) {
         move.to().ifPresent(to -> replace(partition(move.partition()).with(ReplicaInfo.learner(to))));
-        var all = new ArrayList<>(moves.underWay());
+        var all = new ArrayList<>(moves.inProgress());
         all.add(new Move(
                 moves.begun() + 1, move.partition(), move.to(), move.from(), move.role(), move.cause(), false, 0));
         moves = new Moves(moves.begun() + 1, all, List.of(), moves.balancingPaused());
@@ -170,7 +170,7 @@ final class PlanWorld {
         return new Planner.Conditions(up, lost, space.isEmpty() ? DiskCapacity.UNLIMITED : capacity());
     }
 
-    /** The data of a move under way has not arrived yet. */
+    /** The data of a move in progress has not arrived yet. */
     private DiskCapacity capacity() {
         var available = new HashMap<>(space);
         var sizes = new HashMap<PartitionId, Long>();

@@ -196,7 +196,7 @@ class PlannerPropertyTest {
         switch (random.nextInt(12)) {
             case 0 -> world.down(name);
             case 1 -> world.lost(name);
-            case 2 -> world.down(name).override(name, NodeOverrides::givenUp);
+            case 2 -> world.down(name).override(name, NodeOverrides::declaredLost);
             case 3 -> world.drain(name);
             case 4 ->
                 world.override(

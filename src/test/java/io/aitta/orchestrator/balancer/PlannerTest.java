@@ -80,14 +80,14 @@ class PlannerTest {
                 .table("t", 3, "n1 n2 n3")
                 .lost("n3");
         assertThat(world.planned()).isEmpty();
-        world.override("n3", NodeOverrides::givenUp);
+        world.override("n3", NodeOverrides::declaredLost);
         assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n3"), Cause.REPAIR));
     }
 
     @Test
     void aNodeThatWasDeclaredLostAndIsBackStillHasAVoteUntilItIsReplaced() {
         PlanWorld world =
-                new PlanWorld().nodes("n1", "n2", "n3").table("t", 2, "n1 n2").override("n2", NodeOverrides::givenUp);
+                new PlanWorld().nodes("n1", "n2", "n3").table("t", 2, "n1 n2").override("n2", NodeOverrides::declaredLost);
         assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("n2"), id("n3"), Cause.REPAIR));
     }
 
@@ -289,7 +289,7 @@ class PlannerTest {
     }
 
     @Test
-    void aMoveUnderWayCountsAsDoneAndItsPartitionIsLetAlone() {
+    void aMoveInProgressCountsAsDoneAndItsPartitionIsLetAlone() {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2").table("t", 1, "n1", "n1").balance("t");
         assertThat(world.planned()).hasSize(1);
@@ -454,7 +454,7 @@ class PlannerTest {
         assertThat(meta(world)).containsExactly(id("n1"), id("n4"), id("n3"));
         world.lost("n3");
         assertThat(world.planned()).isEmpty();
-        world.override("n3", NodeOverrides::givenUp).settle();
+        world.override("n3", NodeOverrides::declaredLost).settle();
         assertThat(meta(world)).containsExactly(id("n1"), id("n4"));
     }
 

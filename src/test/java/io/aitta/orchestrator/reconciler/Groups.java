@@ -28,7 +28,7 @@ final class Groups {
     private final List<NodeId> voters;
     private List<NodeId> learners = List.of();
     private final Set<NodeId> unreachable = new HashSet<>();
-    private final Set<NodeId> copying = new HashSet<>();
+    private final Set<NodeId> needsSnapshot = new HashSet<>();
     private final Set<NodeId> lagging = new HashSet<>();
     private boolean serving = true;
     private boolean transferring;
@@ -60,8 +60,8 @@ final class Groups {
         return this;
     }
 
-    Groups copying(String... nodes) {
-        copying.addAll(ids(nodes));
+    Groups needsSnapshot(String... nodes) {
+        needsSnapshot.addAll(ids(nodes));
         return this;
     }
 
@@ -113,9 +113,9 @@ final class Groups {
 
     private GroupStatus.Peer peer(NodeId node) {
         boolean reachable = !unreachable.contains(node);
-        boolean isClose = reachable && !copying.contains(node) && !lagging.contains(node);
-        LogIndex match = copying.contains(node) ? LogIndex.ZERO : isClose ? LAST : new LogIndex(500);
-        return new GroupStatus.Peer(match, reachable, copying.contains(node), isClose);
+        boolean isClose = reachable && !needsSnapshot.contains(node) && !lagging.contains(node);
+        LogIndex match = needsSnapshot.contains(node) ? LogIndex.ZERO : isClose ? LAST : new LogIndex(500);
+        return new GroupStatus.Peer(match, reachable, needsSnapshot.contains(node), isClose);
     }
 
     static List<NodeId> ids(String... nodes) {

@@ -42,24 +42,24 @@ class MoveStepsTest {
 
         @Test
         void theMoveOfALearnerEndsOnceTheOldOneIsOutEvenIfTheNewOneIsLost() {
-            var move = move(some("n5"), some("n4"), Role.LEARNER, Cause.ORDERED);
+            var move = move(some("n5"), some("n4"), Role.LEARNER, Cause.MANUAL);
             assertThat(next(move, group(P, "n1", "n2", "n3").learners("n5").unreachable("n5")))
                     .isInstanceOf(Next.End.class);
         }
 
         @Test
         void aVoterStaysWhileTheOthersWouldHaveNoMajorityWithData() {
-            var manual = move(Optional.empty(), some("n3"), Role.VOTER, Cause.ORDERED);
-            assertThat(next(REMOVE, group(P, "n1", "n2", "n3").copying("n2"))).isInstanceOf(Next.Wait.class);
-            assertThat(next(manual, group(P, "n1", "n2", "n3").copying("n2"))).isInstanceOf(Next.Wait.class);
+            var manual = move(Optional.empty(), some("n3"), Role.VOTER, Cause.MANUAL);
+            assertThat(next(REMOVE, group(P, "n1", "n2", "n3").needsSnapshot("n2"))).isInstanceOf(Next.Wait.class);
+            assertThat(next(manual, group(P, "n1", "n2", "n3").needsSnapshot("n2"))).isInstanceOf(Next.Wait.class);
         }
 
         @Test
         void aLearnerIsPromotedWhenItHasCaughtUpAndNotBefore() {
             var learning = group(P, "n1", "n2", "n3").learners("n4");
             assertThat(next(REPLACE, learning)).isEqualTo(promote("n1", "n4"));
-            assertThat(next(REPLACE, group(P, "n1", "n2", "n3").learners("n4").copying("n4")))
-                    .isEqualTo(new Next.Wait("copying"));
+            assertThat(next(REPLACE, group(P, "n1", "n2", "n3").learners("n4").needsSnapshot("n4")))
+                    .isEqualTo(new Next.Wait("receiving a snapshot"));
             assertThat(next(REPLACE, group(P, "n1", "n2", "n3").learners("n4").lagging("n4")))
                     .isEqualTo(new Next.Wait("catching up"));
             assertThat(next(REPLACE, group(P, "n1", "n2", "n3").learners("n4").unreachable("n4")))
@@ -136,8 +136,8 @@ class MoveStepsTest {
 
         @Test
         void aLearnerThatIsToRemainOneIsNeverPromoted() {
-            assertThat(next(ADD_LEARNER, group(P, "n1").learners("n4").copying("n4")))
-                    .isEqualTo(new Next.Wait("copying"));
+            assertThat(next(ADD_LEARNER, group(P, "n1").learners("n4").needsSnapshot("n4")))
+                    .isEqualTo(new Next.Wait("receiving a snapshot"));
             assertThat(next(ADD_LEARNER, group(P, "n1").learners("n4"))).isEqualTo(end(Outcome.DONE));
             var replace = move(some("n4"), some("n5"), Role.LEARNER, Cause.ZONE);
             assertThat(next(replace, group(P, "n1", "n2").learners("n4", "n5"))).isEqualTo(remove("n1", "n5"));
@@ -148,7 +148,7 @@ class MoveStepsTest {
         void aSurplusReplicaStaysWhileAnotherIsUnreachableUnlessItsRemovalIsManual() {
             var oneAway = group(P, "n1", "n2", "n3", "n4", "n5").unreachable("n2");
             assertThat(next(REMOVE, oneAway)).isInstanceOf(Next.Wait.class);
-            assertThat(next(move(Optional.empty(), some("n3"), Role.VOTER, Cause.ORDERED), oneAway))
+            assertThat(next(move(Optional.empty(), some("n3"), Role.VOTER, Cause.MANUAL), oneAway))
                     .isEqualTo(remove("n1", "n3"));
             assertThat(next(move(Optional.empty(), some("n2"), Role.VOTER, Cause.EXCESS), oneAway))
                     .isEqualTo(remove("n1", "n2"));
@@ -156,7 +156,7 @@ class MoveStepsTest {
 
         @Test
         void theLastVoterIsNeverRemoved() {
-            var last = move(Optional.empty(), some("n1"), Role.VOTER, Cause.ORDERED);
+            var last = move(Optional.empty(), some("n1"), Role.VOTER, Cause.MANUAL);
             Next next = next(last, group(P, "n1").learners("n2"));
             assertThat(next).isInstanceOfSatisfying(Next.End.class, over -> assertThat(
                             over.end().outcome())
@@ -187,7 +187,7 @@ class MoveStepsTest {
         void theNewReplicaGoesAgainBeItLearnerOrVoter() {
             assertThat(next(
                             REPLACE.cancelled(),
-                            group(P, "n1", "n2", "n3").learners("n4").copying("n4")))
+                            group(P, "n1", "n2", "n3").learners("n4").needsSnapshot("n4")))
                     .isEqualTo(remove("n1", "n4"));
             assertThat(next(
                             REPLACE.cancelled(),
@@ -212,7 +212,7 @@ class MoveStepsTest {
         private final ReplicaCommand.Remove removeNew = new ReplicaCommand.Remove(P, id("n2"), TERM, id("n4"));
 
         @Test
-        void theStepsOfTheMoveThatIsUnderWay() {
+        void theStepsOfTheMoveThatIsInProgress() {
             Topology moving = topology(Optional.of(REPLACE), "n1", "n2", "n3", "n4");
             assertThat(allowed(moving)).containsExactly(add, promote, removeOld);
         }
@@ -250,7 +250,7 @@ class MoveStepsTest {
         }
 
         @Test
-        void recoveryOnlyWhileItIsUnderWayAndByTheseSurvivors() {
+        void recoveryOnlyWhileItIsInProgressAndByTheseSurvivors() {
             var survivors = List.of(id("n1"), id("n2"));
             var recover = new ReplicaCommand.Recover(P, id("n2"), TERM, survivors);
             PartitionInfo calm = PartitionInfo.bootstrapped(P, survivors);

@@ -34,7 +34,7 @@ import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.EndMoves;
-import io.aitta.orchestrator.topology.TopologyCommand.GiveUpMove;
+import io.aitta.orchestrator.topology.TopologyCommand.AbortMove;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -113,7 +113,7 @@ class ReconcilerTest {
                 replace(2, "n3", "n4", Cause.REPAIR),
                 replace(3, "n1", "n5", Cause.BALANCE));
         begin(begun(decide()));
-        assertThat(moves.underWay()).extracting(Move::cause).containsExactly(Cause.REPAIR, Cause.REPAIR);
+        assertThat(moves.inProgress()).extracting(Move::cause).containsExactly(Cause.REPAIR, Cause.REPAIR);
         assertThat(begun(decide()))
                 .as("n4 has two already, and balancing waits")
                 .isEmpty();
@@ -123,7 +123,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void nothingIsBegunInAGroupWithoutMajorityNorDoesWhatIsUnderWayThereBlockOthers() {
+    void nothingIsBegunInAGroupWithoutMajorityNorDoesWhatIsInProgressThereBlockOthers() {
         begin(List.of(
                 replace(0, "n1", "n4", Cause.DRAIN),
                 replace(1, "n1", "n4", Cause.DRAIN),
@@ -140,7 +140,7 @@ class ReconcilerTest {
     @Test
     void aNodeThatWasDeclaredLostAndIsBackCountsForTheMajority() {
         partitions.set(0, partition(0, "n1", "n2"));
-        override("n2", NodeOverrides.NONE.givenUp());
+        override("n2", NodeOverrides.NONE.declaredLost());
         plan(replace(0, "n2", "n4", Cause.REPAIR));
         assertThat(begun(decide())).hasSize(1);
     }
@@ -252,7 +252,7 @@ class ReconcilerTest {
     @Test
     void writesAreThrottledWhenALearnerWithItsSnapshotDoesNotCatchUp() {
         begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
-        report(group(id(0), "n1", "n2", "n3").learners("n4").copying("n4"));
+        report(group(id(0), "n1", "n2", "n3").learners("n4").needsSnapshot("n4"));
         decide();
         now += 100 * S;
         assertThat(decide().commands()).isEmpty();
@@ -285,7 +285,7 @@ class ReconcilerTest {
         capacity = new DiskCapacity(Map.of(node("n4"), -1L), Map.of());
         Actions full = decide();
         assertThat(full.commands()).isEmpty();
-        assertThat(full.writes()).containsExactly(new GiveUpMove(1));
+        assertThat(full.writes()).containsExactly(new AbortMove(1));
         cancel(1);
         report(group(id(0), "n1", "n2", "n3"));
         assertThat(decide().writes())
@@ -323,7 +323,7 @@ class ReconcilerTest {
         now += 60 * S;
         assertThat(decide().writes()).isEmpty();
         now += 1;
-        assertThat(decide().writes()).containsExactly(new GiveUpMove(1));
+        assertThat(decide().writes()).containsExactly(new AbortMove(1));
         cancel(1);
         assertThat(decide().commands()).containsExactly(new ReplicaCommand.Remove(id(0), node("n1"), TERM, node("n4")));
         report(group(id(0), "n1", "n2", "n3"));
@@ -351,7 +351,7 @@ class ReconcilerTest {
         kill("n1");
         decide();
         now += 10_000 * S;
-        assertThat(decide().writes()).noneMatch(GiveUpMove.class::isInstance);
+        assertThat(decide().writes()).noneMatch(AbortMove.class::isInstance);
     }
 
     @Test
@@ -423,7 +423,7 @@ class ReconcilerTest {
         led("n1", 0, 1);
         override("n1", NodeOverrides.NONE.drained(Optional.empty()));
         begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
-        report(group(id(0), "n1", "n2", "n3").learners("n4").copying("n4"));
+        report(group(id(0), "n1", "n2", "n3").learners("n4").needsSnapshot("n4"));
         assertThat(decide().commands()).containsExactly(transfer(0, "n1", "n2"), transfer(1, "n1", "n2"));
     }
 
@@ -456,7 +456,7 @@ class ReconcilerTest {
     // ---- balance, nodes, leftovers ------------------------------------------------------------------------------
 
     @Test
-    void aTableIsBalancedWhenNothingIsPlannedAndNothingUnderWay() {
+    void aTableIsBalancedWhenNothingIsPlannedAndNothingInProgress() {
         balanceDue = true;
         plan(replace(0, "n1", "n4", Cause.BALANCE));
         begin(begun(decide()));
@@ -529,10 +529,10 @@ class ReconcilerTest {
     @Test
     void aNodeThatWasDeclaredLostIsRemovedWhenItHoldsNothing() {
         kill("n5");
-        override("n5", NodeOverrides.NONE.givenUp());
+        override("n5", NodeOverrides.NONE.declaredLost());
         assertThat(decide().writes()).containsExactly(new ByAdmin(new AdminCommand.RemoveNode(node("n5"), true), up));
         kill("n3");
-        override("n3", NodeOverrides.NONE.givenUp());
+        override("n3", NodeOverrides.NONE.declaredLost());
         assertThat(decide().writes()).doesNotContain(new ByAdmin(new AdminCommand.RemoveNode(node("n3"), true), up));
     }
 
@@ -622,16 +622,16 @@ class ReconcilerTest {
 
     /** Begins moves in the same way as the topology does. */
     private void begin(List<PlannedMove> planned) {
-        var underWay = new ArrayList<>(moves.underWay());
+        var inProgress = new ArrayList<>(moves.inProgress());
         long begun = moves.begun();
         for (PlannedMove one : planned) {
-            underWay.add(new Move(++begun, one.partition(), one.to(), one.from(), one.role(), one.cause(), false, 0));
+            inProgress.add(new Move(++begun, one.partition(), one.to(), one.from(), one.role(), one.cause(), false, 0));
             int number = one.partition().partition();
             one.to()
                     .ifPresent(
                             to -> partitions.set(number, partitions.get(number).with(ReplicaInfo.learner(to))));
         }
-        moves = new Moves(begun, underWay, moves.ended(), moves.balancingPaused());
+        moves = new Moves(begun, inProgress, moves.ended(), moves.balancingPaused());
         epoch++;
     }
 
@@ -642,19 +642,19 @@ class ReconcilerTest {
 
     private void end(int number) {
         Move over = moves.byPartition().get(id(number));
-        var underWay = new ArrayList<>(moves.underWay());
-        underWay.remove(over);
+        var inProgress = new ArrayList<>(moves.inProgress());
+        inProgress.remove(over);
         promote(number, over.to().orElseThrow().value());
         partitions.set(number, partitions.get(number).without(over.from().orElseThrow()));
         moves = new Moves(
-                moves.begun(), underWay, List.of(new FinishedMove(over, Outcome.DONE, "", 0)), moves.balancingPaused());
+                moves.begun(), inProgress, List.of(new FinishedMove(over, Outcome.DONE, "", 0)), moves.balancingPaused());
     }
 
     private void cancel(long move) {
-        var underWay = moves.underWay().stream()
+        var inProgress = moves.inProgress().stream()
                 .map(one -> one.id() == move ? one.cancelled() : one)
                 .toList();
-        moves = new Moves(moves.begun(), underWay, moves.ended(), moves.balancingPaused());
+        moves = new Moves(moves.begun(), inProgress, moves.ended(), moves.balancingPaused());
         epoch++;
     }
 

@@ -69,7 +69,7 @@ class ClusterFileTest {
         file.remember(moved);
         assertThat(file.known()).contains(moved);
         assertThat(HexFormat.of().formatHex(Files.readAllBytes(dataDir.resolve("cluster.bin"))))
-                .endsWith("0802120263311a080a026e32120269321a0a0a026e33120269331801" + "2007");
+                .endsWith("0801120263311a080a026e32120269321a0a0a026e33120269331801" + "2007");
     }
 
     @Test

@@ -472,7 +472,7 @@ class OrchestratorTest {
     }
 
     @Test
-    void aRequestThatIsRepeatedWhileItIsUnderWayIsDoneOnce() {
+    void aRequestThatIsRepeatedWhileItIsInProgressIsDoneOnce() {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.HELD);
         var request = create("t", 1, OptionalInt.of(1), LONG);
@@ -711,7 +711,7 @@ class OrchestratorTest {
             assertThat(meta().voters())
                     .as("with the moves %s after the commands %s", current().moves(), agents.performed)
                     .containsExactlyInAnyOrder(new NodeId("n1"), new NodeId("n2"), new NodeId("n3"));
-            assertThat(current().moves().underWay().stream()
+            assertThat(current().moves().inProgress().stream()
                             .filter(move -> move.partition().equals(PartitionId.META)))
                     .isEmpty();
             return null;

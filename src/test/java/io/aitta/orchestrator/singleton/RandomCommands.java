@@ -52,7 +52,7 @@ final class RandomCommands {
             case 3 -> new TopologyCommand.ReportPromoted(some(this::preference));
             case 4 ->
                 random.nextInt(4) == 0
-                        ? new TopologyCommand.GiveUpMove(move())
+                        ? new TopologyCommand.AbortMove(move())
                         : new TopologyCommand.EndMoves(some(this::end), random.nextInt(1_000));
             case 5 ->
                 switch (random.nextInt(3)) {
@@ -164,9 +164,9 @@ final class RandomCommands {
     }
 
     private Preference preference() {
-        List<Move> underWay = topology.moves().underWay();
-        if (!underWay.isEmpty() && random.nextBoolean()) {
-            Move move = underWay.get(random.nextInt(underWay.size()));
+        List<Move> inProgress = topology.moves().inProgress();
+        if (!inProgress.isEmpty() && random.nextBoolean()) {
+            Move move = inProgress.get(random.nextInt(inProgress.size()));
             return new Preference(move.partition(), move.to().orElseGet(this::node));
         }
         return new Preference(partition(), node());
@@ -191,10 +191,10 @@ final class RandomCommands {
     }
 
     private long move() {
-        List<Move> underWay = topology.moves().underWay();
-        return underWay.isEmpty() || random.nextInt(8) == 0
+        List<Move> inProgress = topology.moves().inProgress();
+        return inProgress.isEmpty() || random.nextInt(8) == 0
                 ? random.nextInt(20)
-                : underWay.get(random.nextInt(underWay.size())).id();
+                : inProgress.get(random.nextInt(inProgress.size())).id();
     }
 
     private Epoch expected() {

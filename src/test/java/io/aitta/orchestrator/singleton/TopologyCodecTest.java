@@ -166,7 +166,7 @@ class TopologyCodecTest {
                 new TopologyEvent.PrimariesReported(
                         List.of(new PrimaryReport(first.id(), new Primary(new Term(300), new NodeId("node-49"))))),
                 new TopologyEvent.MovesEnded(List.of(new MoveEnd(2_001, Outcome.DONE, "")), 1_700_000_060_000L));
-        System.out.println("10,000 partitions of 3 replicas on 50 nodes, 10 moves under way and 100 remembered: "
+        System.out.println("10,000 partitions of 3 replicas on 50 nodes, 10 moves in progress and 100 remembered: "
                 + whole.length + " bytes");
         assertThat(whole).hasSizeLessThan(200_000);
         assertThat(TopologyCodec.decode(whole)).isEqualTo(topology);
@@ -207,13 +207,13 @@ class TopologyCodecTest {
             tables.put(table, partitions);
         }
         var to = new NodeId("node-49");
-        var underWay = new ArrayList<Move>();
+        var inProgress = new ArrayList<Move>();
         var ended = new ArrayList<FinishedMove>();
         for (List<PartitionInfo> partitions : tables.values()) {
             for (int i = 10; i < 32; i++) {
                 PartitionInfo partition = partitions.get(i);
                 var move = new Move(
-                        underWay.size() + ended.size() + 1,
+                        inProgress.size() + ended.size() + 1,
                         partition.id(),
                         Optional.of(to),
                         Optional.of(partition.preferredPrimary()),
@@ -222,7 +222,7 @@ class TopologyCodecTest {
                         false,
                         1_700_000_000_000L);
                 if (i < 12) {
-                    underWay.add(move);
+                    inProgress.add(move);
                     partitions.set(i, partition.with(ReplicaInfo.learner(to)));
                 } else {
                     ended.add(new FinishedMove(move, Outcome.DONE, "", 1_700_000_030_000L));
@@ -234,7 +234,7 @@ class TopologyCodecTest {
                 "6fd52a45-3f8c-4a30-9d31-0c8c2b1d7c11",
                 nodes,
                 tables,
-                new Moves(2_000, underWay, ended, false),
+                new Moves(2_000, inProgress, ended, false),
                 List.of());
     }
 
@@ -398,7 +398,7 @@ class TopologyCodecTest {
                 List.of(
                         node("n1", 1)
                                 .withOverrides(NodeOverrides.NONE.withWeight(0).withZone("y")),
-                        node("n2", 7).withOverrides(NodeOverrides.NONE.givenUp().drained(Optional.of(N1)))),
+                        node("n2", 7).withOverrides(NodeOverrides.NONE.declaredLost().drained(Optional.of(N1)))),
                 Map.of(table.withLearners("y", 2).withLearners("x", 1).withBalanceDue(true), partitions),
                 new Moves(4, List.of(moveToN2()), List.of(new FinishedMove(done, Outcome.FAILED, "why", 50)), true),
                 List.of(new RemovedNode(new NodeId("n0"), "i-n0", new Epoch(8))));
@@ -411,7 +411,7 @@ class TopologyCodecTest {
                 Optional.of(N2),
                 Optional.of(N1),
                 Role.VOTER,
-                Move.Cause.ORDERED,
+                Move.Cause.MANUAL,
                 true,
                 1_700_000_000_000L);
     }

@@ -109,7 +109,7 @@ class NodeAgentsTest {
         var command = new ReplicaCommand.Transfer(P, N9, new Term(1), N1);
         assertThat(join(n1.agents.perform(N9, List.of(command), LIMIT)))
                 .extracting(Declined::command, Declined::reason)
-                .containsExactly(org.assertj.core.groups.Tuple.tuple(command, "NO_ANSWER"));
+                .containsExactly(org.assertj.core.groups.Tuple.tuple(command, "NO_RESPONSE"));
     }
 
     @Test
@@ -197,7 +197,7 @@ class NodeAgentsTest {
     void aReplicaIsMovedByCommands() {
         n2.write(P, "k", new byte[] {7});
         var move =
-                new Move(1, P, Optional.of(N1), Optional.of(N2), ReplicaInfo.Role.VOTER, Move.Cause.ORDERED, false, 0);
+                new Move(1, P, Optional.of(N1), Optional.of(N2), ReplicaInfo.Role.VOTER, Move.Cause.MANUAL, false, 0);
         ASSIGNMENTS.give(P, N2, N1);
         ASSIGNMENTS.wants(topology(new Moves(1, List.of(move), List.of(), false), List.of(N2, N1)));
         n1.review();

@@ -146,7 +146,7 @@ class ReplicaDigesterTest {
     }
 
     @Test
-    void comparisonsUnderWayAreBounded() {
+    void comparisonsInProgressAreBounded() {
         Digest last = null;
         for (int i = 0; i <= ReplicaDigester.MAX_IN_PROGRESS; i++) {
             last = told(n2.agents.beginDigest(N1, P, "many " + i, LIMIT));

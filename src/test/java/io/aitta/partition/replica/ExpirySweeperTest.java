@@ -221,7 +221,7 @@ class ExpirySweeperTest {
         final List<PartitionId> asked = Collections.synchronizedList(new ArrayList<>());
         final AtomicInteger mostAtOnce = new AtomicInteger();
         final AtomicInteger rejections = new AtomicInteger();
-        private final ConcurrentLinkedQueue<PartitionId> underWay = new ConcurrentLinkedQueue<>();
+        private final ConcurrentLinkedQueue<PartitionId> inProgress = new ConcurrentLinkedQueue<>();
 
         @Override
         public long nowMillis() {
@@ -236,13 +236,13 @@ class ExpirySweeperTest {
                 long deadlineNanos,
                 WriteObserver observer) {
             asked.add(partition);
-            underWay.add(partition);
-            mostAtOnce.accumulateAndGet(underWay.size(), Math::max);
+            inProgress.add(partition);
+            mostAtOnce.accumulateAndGet(inProgress.size(), Math::max);
             new Thread(() -> {
                         WriteReply response = rejections.getAndDecrement() > 0
                                 ? new Rejection(Reason.NO_QUORUM, "not now")
                                 : new WriteReply.Done(apply(replicas.get(partition), operations.get(0)), 1);
-                        underWay.remove(partition);
+                        inProgress.remove(partition);
                         observer.responded(0, response);
                     })
                     .start();

@@ -5,7 +5,7 @@ import io.aitta.kv.KeySpan;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -76,8 +76,8 @@ public final class FakeReplicaStore implements ReplicaStore {
     }
 
     @Override
-    public synchronized ReplicaMark applyState() {
-        return ReplicaMark.newBuilder().setAppliedIndex(applied).build();
+    public synchronized ApplyStateRecord applyState() {
+        return ApplyStateRecord.newBuilder().setAppliedIndex(applied).build();
     }
 
     @Override

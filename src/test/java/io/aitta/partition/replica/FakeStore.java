@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -51,8 +51,8 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public ReplicaMark applyState() {
-        return ReplicaMark.newBuilder().setAppliedIndex(applied).build();
+    public ApplyStateRecord applyState() {
+        return ApplyStateRecord.newBuilder().setAppliedIndex(applied).build();
     }
 
     @Override

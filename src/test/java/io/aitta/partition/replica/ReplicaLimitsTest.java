@@ -172,7 +172,7 @@ class ReplicaLimitsTest extends LiveGroup {
     private static boolean isRejection(WriteReply response) {
         try {
             return response instanceof WriteReply.Done done
-                    && Outcome.parseFrom(done.outcome()).hasRefused();
+                    && Outcome.parseFrom(done.outcome()).hasRejected();
         } catch (InvalidProtocolBufferException corrupt) {
             throw new AssertionError(corrupt);
         }

@@ -71,13 +71,13 @@ class SnapshotLimitsTest {
 
     @Test
     void aBandwidthTooSmallToBeOfUseIsRejected() {
-        assertThat(SnapshotLimits.read(TestSettings.with(Map.of())).snapshotsAtOnce())
+        assertThat(SnapshotLimits.read(TestSettings.with(Map.of())).maxSnapshots())
                 .isEqualTo(4);
         assertThatThrownBy(
-                        () -> SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.copy-bandwidth", "1 KiB"))))
+                        () -> SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
                 .isInstanceOf(ConfigException.class)
-                .hasMessageContaining("copy-bandwidth")
+                .hasMessageContaining("snapshot-bandwidth")
                 .hasMessageContaining("at least 1 MiB");
-        SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.copy-bandwidth", "0")));
+        SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "0")));
     }
 }

@@ -110,7 +110,7 @@ class SnapshotServerTest {
         assertThat(((Chunk) ask(1, after)).rows().rows()).isEqualTo(chunk.rows());
 
         assertThat(ask(2, null)).isInstanceOf(NotNow.class);
-        server.tell(new SnapshotServer.GiveUp(1));
+        server.tell(new SnapshotServer.Release(1));
         assertThat(ask(1, after)).as("a snapshot that was closed").isInstanceOf(NotNow.class);
         assertThat(ask(2, null)).isInstanceOf(Chunk.class);
     }

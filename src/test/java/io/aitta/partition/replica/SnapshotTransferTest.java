@@ -73,7 +73,7 @@ class SnapshotTransferTest {
         var fetched = new ArrayList<Long>();
         n2.await("all copied", () -> {
             var copying = n2.replicas.all().stream()
-                    .flatMap(replica -> replica.copying().stream())
+                    .flatMap(replica -> replica.snapshotProgress().stream())
                     .toList();
             atOnce.add((long) copying.size());
             copying.forEach(snapshot -> fetched.add(snapshot.fetched()));
@@ -102,8 +102,8 @@ class SnapshotTransferTest {
                 .toCompletableFuture()
                 .join()
                 .filter(node -> node.replicas().stream()
-                        .anyMatch(replica -> replica.copiedBytes() >= VALUE
-                                && replica.copiedBytes() < MIB
+                        .anyMatch(replica -> replica.receivedBytes() >= VALUE
+                                && replica.receivedBytes() < MIB
                                 && replica.snapshotBytes() >= 3 * MIB))
                 .isPresent());
     }
@@ -114,7 +114,7 @@ class SnapshotTransferTest {
         stopTransfersAfterTheirFirstChunk();
         addLearner(p);
         n2.await("begun", () -> Optional.ofNullable(n2.replicas.get(p))
-                .flatMap(LocalReplica::copying)
+                .flatMap(LocalReplica::snapshotProgress)
                 .isPresent());
         change(p, new Change.Remove(Statuses.N2), false);
         assignments.give(p, Statuses.N1);
@@ -163,7 +163,7 @@ class SnapshotTransferTest {
         addLearner(p);
         n2.await("copied", () -> isCopied(p));
         n1.write(p, "by the log", new byte[1]);
-        n2.await("it follows", () -> isCopied(p) && !n2.replicas.get(p).isCopying());
+        n2.await("it follows", () -> isCopied(p) && !n2.replicas.get(p).isReceivingSnapshot());
         stopTransfersAfterTheirFirstChunk();
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
@@ -173,11 +173,11 @@ class SnapshotTransferTest {
         // The offer is repeated, because the only permit for a fetch may not be free yet.
         n2.await("a second fetch", () -> {
             replica.decide(new Input.Receive(Statuses.N1, offer));
-            return replica.isCopying();
+            return replica.isReceivingSnapshot();
         });
 
         n1.write(p, "by the log", new byte[2]);
-        n2.await("called off", () -> !replica.isCopying());
+        n2.await("called off", () -> !replica.isReceivingSnapshot());
         n2.await("a permit for another fetch", limits::beginFetch);
     }
 

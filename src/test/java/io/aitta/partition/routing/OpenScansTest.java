@@ -8,7 +8,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.routing.OpenScans.Snapshot;
 import io.aitta.partition.routing.OpenScans.Taken;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.ContentDigest;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
@@ -88,7 +88,7 @@ class OpenScansTest {
         assertThat(openScans.take(unused.number(), PARTITION)).isEqualTo(Taken.Gone.INSTANCE);
         openScans.giveBack(inUse);
         assertThat(open).hasSize(1);
-        openScans.giveUp(other.number(), OTHER);
+        openScans.release(other.number(), OTHER);
         assertThat(open).isEmpty();
         assertThat(openScans.size()).isZero();
     }
@@ -134,8 +134,8 @@ class OpenScansTest {
         }
 
         @Override
-        public ReplicaMark applyState() {
-            return ReplicaMark.getDefaultInstance();
+        public ApplyStateRecord applyState() {
+            return ApplyStateRecord.getDefaultInstance();
         }
 
         @Override

@@ -148,7 +148,7 @@ class ScanBetweenNodesTest {
         set("a", "1");
         set("b", "1");
         var first = page(query(null, 1, ""));
-        router.giveUp(PARTITION, first.snapshot());
+        router.release(PARTITION, first.snapshot());
         var rejected = (Rejection) scan(query(first.rows().next(), 1, first.snapshot()));
         assertThat(rejected.reason()).isEqualTo(Reason.SCAN_EXPIRED);
     }

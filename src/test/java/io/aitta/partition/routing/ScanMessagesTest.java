@@ -52,7 +52,7 @@ class ScanMessagesTest {
             survives(new ScanServer.ReadChanges(PARTITION, level, 5, 6, 7, asker));
             survives(new ScanServer.Count(PARTITION, level, span, asker));
         }
-        survives(new ScanServer.GiveUp(PARTITION, 3));
+        survives(new ScanServer.Release(PARTITION, 3));
         var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));
         var entry = new ReplicaStore.Changed(
                 4, StoredChanges.newBuilder().addChanges(change).build());

@@ -150,7 +150,7 @@ class ScanRouterTest {
         set("a", "1");
         set("b", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
-        router.giveUp(PARTITION, first.snapshot());
+        router.release(PARTITION, first.snapshot());
         set("c", "2");
         var rejected = scan(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), false), ReadLevel.STRONG);
         assertThat(((Rejection) rejected).reason()).isEqualTo(Reason.SCAN_EXPIRED);
@@ -291,7 +291,7 @@ class ScanRouterTest {
                     staying.retainAll(before);
                 }
                 if (random.nextInt(3) == 0 && after != null) {
-                    router.giveUp(PARTITION, snapshot);
+                    router.release(PARTITION, snapshot);
                 }
             } while (after != null);
             assertThat(seen).as("seed %d", seed).doesNotHaveDuplicates().isSorted();

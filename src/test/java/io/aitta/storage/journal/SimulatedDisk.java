@@ -55,7 +55,7 @@ public final class SimulatedDisk {
     private final Map<String, TreeMap<Long, PersistentRepr>> rows = new HashMap<>();
     private final Map<String, Long> highest = new HashMap<>();
     private final Map<String, TreeMap<Long, SelectedSnapshot>> checkpoints = new HashMap<>();
-    private final ArrayDeque<Write> underWay = new ArrayDeque<>();
+    private final ArrayDeque<Write> inProgress = new ArrayDeque<>();
     private final ArrayDeque<Row> newest = new ArrayDeque<>();
     private long freeAtNanos;
     private long progressNanos;
@@ -95,7 +95,7 @@ public final class SimulatedDisk {
 
     /** Returns for how long the disk has worked on its present write, in nanoseconds; 0 if it is idle. */
     public long busyNanos() {
-        return underWay.isEmpty() ? 0 : time.nanos() - progressNanos;
+        return inProgress.isEmpty() ? 0 : time.nanos() - progressNanos;
     }
 
     /** Lets all reads and writes fail for this time, from now on. */
@@ -108,13 +108,13 @@ public final class SimulatedDisk {
      */
     public void crash() {
         boolean isWritten = true;
-        for (var write : underWay) {
+        for (var write : inProgress) {
             isWritten &= random.nextBoolean();
             if (isWritten) {
                 write.change().run();
             }
         }
-        underWay.clear();
+        inProgress.clear();
         crashes++;
         while (lies && !newest.isEmpty() && time.nanos() - newest.getLast().writtenNanos() < FORGOTTEN_NANOS) {
             var row = newest.removeLast();
@@ -140,8 +140,8 @@ public final class SimulatedDisk {
         freeAtNanos = Math.max(freeAtNanos, time.nanos()) + (50 + random.nextInt(1_000)) * MICRO;
         int crashesNow = crashes;
         time.after(freeAtNanos - time.nanos(), () -> endFirst(crashesNow));
-        progressNanos = underWay.isEmpty() ? time.nanos() : progressNanos;
-        underWay.add(new Write(change, promise, () -> promise.success(result)));
+        progressNanos = inProgress.isEmpty() ? time.nanos() : progressNanos;
+        inProgress.add(new Write(change, promise, () -> promise.success(result)));
         return promise.future();
     }
 
@@ -153,7 +153,7 @@ public final class SimulatedDisk {
             time.after(hangsUntilNanos - time.nanos(), () -> endFirst(crashesThen));
             return;
         }
-        var write = underWay.remove();
+        var write = inProgress.remove();
         progressNanos = time.nanos();
         if (!fails()) {
             write.change().run();

@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
  * <pre>
  *   lock                             locked while a backup is created
  *   000001/manifest.json             the content of the backup
- *   000001/users.7/00000.pieces      partition 0 of the table users, which was created in epoch 7
+ *   000001/users.7/00000.records      partition 0 of the table users, which was created in epoch 7
  *   000002.partial/begun.json        a backup in progress, or interrupted
  * </pre>
  */

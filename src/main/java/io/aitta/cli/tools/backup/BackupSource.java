@@ -3,7 +3,7 @@ package io.aitta.cli.tools.backup;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.PartitionStream;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.Table;
@@ -30,10 +30,10 @@ public interface BackupSource {
     /** A partition that is being read. Used by one thread. */
     interface Reading extends AutoCloseable {
         /**
-         * Waits for the next piece, at most for {@code timeout}. The last piece has the field {@code end}. Do not call
+         * Waits for the next record, at most for {@code timeout}. The last record has the field {@code end}. Do not call
          * this after it.
          */
-        BackupPiece next(Duration timeout);
+        BackupRecord next(Duration timeout);
 
         @Override
         void close();
@@ -63,7 +63,7 @@ public interface BackupSource {
                 PartitionStream stream = client.readPartition(table.getName(), partition, after);
                 return new Reading() {
                     @Override
-                    public BackupPiece next(Duration timeout) {
+                    public BackupRecord next(Duration timeout) {
                         return stream.next(timeout).orElseThrow();
                     }
 

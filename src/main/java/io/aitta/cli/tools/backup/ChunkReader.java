@@ -6,7 +6,7 @@ import io.aitta.cli.tools.backup.BackupException.Corrupt;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.Event;
 import java.io.BufferedInputStream;
 import java.io.IOException;
@@ -21,12 +21,12 @@ import java.util.function.LongToIntFunction;
 import java.util.zip.CRC32C;
 
 /**
- * Reads one partition's file, piece by piece. It verifies the checksum of each piece before returning it, and at the
+ * Reads one partition's file, record by record. It verifies the checksum of each record before returning it, and at the
  * end that the file is complete. It throws {@link Corrupt} if anything is wrong. Used by one thread.
  */
 final class ChunkReader implements AutoCloseable {
-    /** The maximum size of a piece. Real ones have about 256 KiB, or one log entry. */
-    private static final int MAX_PIECE_BYTES = 64 << 20;
+    /** The maximum size of a record. Real ones have about 256 KiB, or one log entry. */
+    private static final int MAX_RECORD_BYTES = 64 << 20;
 
     private final Path file;
     private final InputStream in;
@@ -49,7 +49,7 @@ final class ChunkReader implements AutoCloseable {
             if (!Arrays.equals(magic, ChunkWriter.MAGIC)) {
                 throw corrupt("it is not a backup file, or this release does not know its format");
             }
-            BackupPiece first = piece();
+            BackupRecord first = record();
             if (!first.hasBegin()) {
                 throw corrupt("its header is missing");
             }
@@ -91,15 +91,15 @@ final class ChunkReader implements AutoCloseable {
         if (end != null) {
             return null;
         }
-        BackupPiece piece = piece();
-        if (piece.hasEvents()) {
-            events += piece.getEvents().getEventsCount();
-            return piece.getEvents().getEventsList();
+        BackupRecord record = record();
+        if (record.hasEvents()) {
+            events += record.getEvents().getEventsCount();
+            return record.getEvents().getEventsList();
         }
-        if (!piece.hasEnd()) {
+        if (!record.hasEnd()) {
             throw corrupt("it has two headers");
         }
-        end = piece.getEnd();
+        end = record.getEnd();
         if (end.getEvents() != events) {
             throw corrupt("it holds " + events + " events instead of " + end.getEvents());
         }
@@ -122,24 +122,24 @@ final class ChunkReader implements AutoCloseable {
         return PartitionFile.of(begin, base, end, at, whole);
     }
 
-    private BackupPiece piece() throws IOException {
-        long pieceAt = at;
+    private BackupRecord record() throws IOException {
+        long recordAt = at;
         var header = ByteBuffer.wrap(read(ChunkWriter.HEADER_BYTES));
         int length = header.getInt();
         int checksum = header.getInt();
-        if (length < 0 || length > MAX_PIECE_BYTES) {
-            throw corrupt("the piece at byte " + pieceAt + " has a length of " + length);
+        if (length < 0 || length > MAX_RECORD_BYTES) {
+            throw corrupt("the record at byte " + recordAt + " has a length of " + length);
         }
         byte[] payload = read(length);
         var crc = new CRC32C();
         crc.update(payload);
         if ((int) crc.getValue() != checksum) {
-            throw corrupt("the piece at byte " + pieceAt + " has a wrong checksum");
+            throw corrupt("the record at byte " + recordAt + " has a wrong checksum");
         }
         try {
-            return BackupPiece.parseFrom(payload);
+            return BackupRecord.parseFrom(payload);
         } catch (InvalidProtocolBufferException e) {
-            throw corrupt("the piece at byte " + pieceAt + " cannot be decoded");
+            throw corrupt("the record at byte " + recordAt + " cannot be decoded");
         }
     }
 

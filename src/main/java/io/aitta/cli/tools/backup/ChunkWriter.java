@@ -4,7 +4,7 @@ import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.node.config.DurableFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -15,7 +15,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 
 /**
- * Writes one partition's file: 8 bytes that identify the format, then pieces. Before each piece come its length and its
+ * Writes one partition's file: 8 bytes that identify the format, then records. Before each record come its length and its
  * CRC32C, each with 4 bytes, big endian. The file gets its name when it is complete and fsynced. Used by one thread.
  */
 final class ChunkWriter implements AutoCloseable {
@@ -42,8 +42,8 @@ final class ChunkWriter implements AutoCloseable {
         return bytes;
     }
 
-    void write(BackupPiece piece) throws IOException {
-        byte[] payload = piece.toByteArray();
+    void write(BackupRecord record) throws IOException {
+        byte[] payload = record.toByteArray();
         var crc = new CRC32C();
         crc.update(payload);
         append(ByteBuffer.allocate(HEADER_BYTES + payload.length)
@@ -62,7 +62,7 @@ final class ChunkWriter implements AutoCloseable {
     }
 
     /**
-     * Completes the file after its last piece.
+     * Completes the file after its last record.
      *
      * @param base the number of the backup that the changes continue, if there are only changes
      */

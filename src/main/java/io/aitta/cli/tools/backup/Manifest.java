@@ -167,6 +167,6 @@ public record Manifest(
 
     /** Returns the path of a partition's file, relative to the directory of the backup. */
     static String fileName(String table, long epoch, int partition) {
-        return String.format(Locale.ROOT, "%s.%d/%05d.pieces", table, epoch, partition);
+        return String.format(Locale.ROOT, "%s.%d/%05d.records", table, epoch, partition);
     }
 }

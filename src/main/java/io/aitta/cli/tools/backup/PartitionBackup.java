@@ -3,9 +3,9 @@ package io.aitta.cli.tools.backup;
 import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.client.AittaException;
-import io.aitta.client.AittaException.Refused;
+import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.BackupBegin;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Table;
 import java.io.IOException;
@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 final class PartitionBackup {
     /**
      * @param silence the time after which a read from a silent node is aborted
-     * @param retry how long to retry without receiving a single piece
+     * @param retry how long to retry without receiving a single record
      * @param firstPause the pause before the second attempt; it doubles with each attempt, up to 2 s
      */
     record Timeout(Duration silence, Duration retry, Duration firstPause) {
@@ -64,7 +64,7 @@ final class PartitionBackup {
                 if (stopped.getCount() == 0) {
                     throw stopped();
                 }
-                boolean late = System.nanoTime() - attempts.lastPieceNanos
+                boolean late = System.nanoTime() - attempts.lastRecordNanos
                         >= timeout.retry().toNanos();
                 if (!mayHelp(failure) || late || tries >= MAX_TRIES) {
                     throw failure;
@@ -78,8 +78,8 @@ final class PartitionBackup {
     }
 
     private static boolean mayHelp(AittaException failure) {
-        return !(failure instanceof Refused rejected)
-                || rejected.kind() == Refused.Kind.EXHAUSTED
+        return !(failure instanceof Rejected rejected)
+                || rejected.kind() == Rejected.Kind.EXHAUSTED
                 || AGAIN.contains(rejected.reason());
     }
 
@@ -98,9 +98,9 @@ final class PartitionBackup {
         return new BackupException("the backup was stopped; --resume continues it");
     }
 
-    /** The attempts to read a partition. Each piece that arrives resets the time limit and the pauses. */
+    /** The attempts to read a partition. Each record that arrives resets the time limit and the pauses. */
     private final class Attempts {
-        private long lastPieceNanos = System.nanoTime();
+        private long lastRecordNanos = System.nanoTime();
         private long pauseMillis = timeout.firstPause().toMillis();
 
         PartitionFile run(Table table, int partition, Optional<BackupPosition> after, int base, Path file)
@@ -109,44 +109,44 @@ final class PartitionBackup {
                     var writer = new ChunkWriter(file)) {
                 BackupBegin begin = null;
                 while (true) {
-                    BackupPiece piece = reading.next(timeout.silence());
-                    lastPieceNanos = System.nanoTime();
+                    BackupRecord record = reading.next(timeout.silence());
+                    lastRecordNanos = System.nanoTime();
                     pauseMillis = timeout.firstPause().toMillis();
                     if (stopped.getCount() == 0) {
                         throw stopped();
                     }
-                    begin = checked(begin, piece, table, partition, after);
+                    begin = checked(begin, record, table, partition, after);
                     long before = writer.bytes();
-                    writer.write(piece);
-                    progress.read(piece.getEvents().getEventsCount(), writer.bytes() - before);
-                    if (piece.hasEnd()) {
-                        return writer.finish(begin, base, piece.getEnd());
+                    writer.write(record);
+                    progress.read(record.getEvents().getEventsCount(), writer.bytes() - before);
+                    if (record.hasEnd()) {
+                        return writer.finish(begin, base, record.getEnd());
                     }
                 }
             }
         }
 
-        /** Checks that a piece follows the protocol, so that a wrong response is never written to a file. */
+        /** Checks that a record follows the protocol, so that a wrong response is never written to a file. */
         private BackupBegin checked(
-                BackupBegin begin, BackupPiece piece, Table table, int partition, Optional<BackupPosition> after) {
+                BackupBegin begin, BackupRecord record, Table table, int partition, Optional<BackupPosition> after) {
             boolean expected = begin == null
-                    ? piece.hasBegin()
-                            && piece.getBegin().getPartition() == partition
-                            && (piece.getBegin().getWhole()
+                    ? record.hasBegin()
+                            && record.getBegin().getPartition() == partition
+                            && (record.getBegin().getWhole()
                                     || after.filter(position -> position.getIndex()
-                                                    == piece.getBegin().getAfterIndex())
+                                                    == record.getBegin().getAfterIndex())
                                             .isPresent())
-                    : piece.hasEvents()
-                            || piece.hasEnd() && piece.getEnd().getPosition().getTableEpoch() == begin.getTableEpoch();
+                    : record.hasEvents()
+                            || record.hasEnd() && record.getEnd().getPosition().getTableEpoch() == begin.getTableEpoch();
             if (!expected) {
                 throw new BackupException("the node's response to reading partition " + partition + " of table '"
                         + table.getName() + "' violates the protocol");
             }
-            if (begin == null && piece.getBegin().getTableEpoch() != table.getCreatedEpoch()) {
+            if (begin == null && record.getBegin().getTableEpoch() != table.getCreatedEpoch()) {
                 throw new BackupException("the table '" + table.getName()
                         + "' was dropped and created again during the backup; start the backup again");
             }
-            return begin == null ? piece.getBegin() : begin;
+            return begin == null ? record.getBegin() : begin;
         }
     }
 }

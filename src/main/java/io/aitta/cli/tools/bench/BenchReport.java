@@ -15,7 +15,7 @@ import org.HdrHistogram.Histogram;
  * @param missing reads of keys that did not exist
  * @param conflicts read-modify-writes that started again, because somebody else had written
  * @param behind operations that were due at the end but had not begun; 0 without a rate
- * @param unanswered operations still in flight after the last wait
+ * @param timedOut operations still in flight after the last wait
  */
 public record BenchReport(
         double seconds,
@@ -26,7 +26,7 @@ public record BenchReport(
         long missing,
         long conflicts,
         long behind,
-        long unanswered) {
+        long timedOut) {
 
     public long errorCount() {
         return errors.values().stream().mapToLong(Long::longValue).sum();

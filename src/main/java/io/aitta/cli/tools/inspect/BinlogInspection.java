@@ -4,7 +4,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Batches;
 import io.aitta.proto.record.v1.Batch;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -79,12 +79,12 @@ final class BinlogInspection {
     static BinlogReport of(
             OfflineBinlog binlog,
             OfflineBinlog.Replica replica,
-            Optional<ReplicaMark> applyState,
+            Optional<ApplyStateRecord> applyState,
             BiConsumer<EventRow, BinlogEvent> observer) {
         return new BinlogInspection(binlog, replica, observer).run(applyState);
     }
 
-    private BinlogReport run(Optional<ReplicaMark> applyState) {
+    private BinlogReport run(Optional<ApplyStateRecord> applyState) {
         long checkpointRow = 0;
         try {
             checkpointRow = begin();
@@ -109,7 +109,7 @@ final class BinlogInspection {
                 log.lastIndex().value(),
                 state.durable().term().value(),
                 state.durable().checkpoint().value(),
-                applyState.map(ReplicaMark::getAppliedIndex).orElse(-1L),
+                applyState.map(ApplyStateRecord::getAppliedIndex).orElse(-1L),
                 List.copyOf(problems));
     }
 
@@ -220,7 +220,7 @@ final class BinlogInspection {
 
     // ---- the store ----------------------------------------------------------------------------------------------
 
-    private void compare(ReplicaMark applyState) {
+    private void compare(ApplyStateRecord applyState) {
         var log = state.durable().log();
         var applied = new LogIndex(applyState.getAppliedIndex());
         if (applied.isAfter(log.lastIndex())) {

@@ -1,7 +1,7 @@
 package io.aitta.cli.tools.inspect;
 
 import io.aitta.common.PartitionId;
-import io.aitta.proto.record.v1.ReplicaMark;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.journal.OfflineBinlog;
 import io.aitta.storage.rocksdb.OfflineStore;
@@ -56,7 +56,7 @@ public final class Inspection {
         return wanted.isEmpty() || partition.filter(isIt).isPresent();
     }
 
-    private static Map<PartitionId, ReplicaMark> applyStates(StoppedNode node, List<Defect> problems) {
+    private static Map<PartitionId, ApplyStateRecord> applyStates(StoppedNode node, List<Defect> problems) {
         if (node.store().isEmpty()) {
             return Map.of();
         }
@@ -90,9 +90,9 @@ public final class Inspection {
         var applyState = Optional.ofNullable(replica.applyState());
         return new StoreReport.Replica(
                 replica.partition().toString(),
-                applyState.map(ReplicaMark::getAppliedIndex).orElse(-1L),
-                applyState.map(ReplicaMark::getAppliedTerm).orElse(0L),
-                applyState.map(ReplicaMark::getRevision).orElse(0L),
+                applyState.map(ApplyStateRecord::getAppliedIndex).orElse(-1L),
+                applyState.map(ApplyStateRecord::getAppliedTerm).orElse(0L),
+                applyState.map(ApplyStateRecord::getRevision).orElse(0L),
                 replica.values(),
                 replica.fields(),
                 replica.sessions(),

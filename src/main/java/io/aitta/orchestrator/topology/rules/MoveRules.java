@@ -41,11 +41,11 @@ final class MoveRules {
         Validation.requireEpoch(topology, command.expectedEpoch());
         command.from().ifPresent(from -> Validation.node(topology, from));
         command.to().ifPresent(to -> Validation.node(topology, to));
-        Move underWay = topology.moves().byPartition().get(partition.id());
-        if (underWay != null) {
+        Move inProgress = topology.moves().byPartition().get(partition.id());
+        if (inProgress != null) {
             throw new Validation.Rejected(
-                    Reason.MOVE_UNDER_WAY,
-                    Validation.name(partition.id()) + " has a move under way, number " + underWay.id()
+                    Reason.MOVE_IN_PROGRESS,
+                    Validation.name(partition.id()) + " has a move in progress, number " + inProgress.id()
                             + "; wait until it is over, or cancel it");
         }
         checkNodes(partition, command.from(), command.to());
@@ -57,7 +57,7 @@ final class MoveRules {
         var role = command.to().isPresent() && command.from().isPresent()
                 ? partition.replica(command.from().get()).orElseThrow().role()
                 : command.learner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
-        var move = new PlannedMove(partition.id(), command.to(), command.from(), role, Move.Cause.ORDERED);
+        var move = new PlannedMove(partition.id(), command.to(), command.from(), role, Move.Cause.MANUAL);
         checkNumber(partition, move);
         checkQuorum(partition, move, now.up());
 
@@ -182,7 +182,7 @@ final class MoveRules {
 
     /** @param evenIfPromoted also cancel if the new replica is already a voter */
     static List<TopologyEvent> cancel(Topology topology, long id, boolean evenIfPromoted) {
-        Move move = topology.moves().underWay(id).orElseThrow(() -> isOver(topology.moves(), id));
+        Move move = topology.moves().inProgress(id).orElseThrow(() -> isOver(topology.moves(), id));
         if (move.cancelling()) {
             return List.of();
         }
@@ -206,7 +206,7 @@ final class MoveRules {
         if (id <= 0 || id > moves.begun()) {
             return new Validation.Rejected(
                     Reason.MOVE_NOT_FOUND,
-                    "there is no move " + Long.toUnsignedString(id) + "; list the migrations to see those under way");
+                    "there is no move " + Long.toUnsignedString(id) + "; list the migrations to see those in progress");
         }
         String how = moves.ended(id).map(ended -> " (" + ended.outcome() + ")").orElse("");
         return new Validation.Rejected(
@@ -243,7 +243,7 @@ final class MoveRules {
         var ends = new TreeMap<Long, MoveEnd>();
         var events = new ArrayList<TopologyEvent>();
         for (MoveEnd one : end.ends()) {
-            Optional<Move> move = topology.moves().underWay(one.id());
+            Optional<Move> move = topology.moves().inProgress(one.id());
             if (move.isPresent()
                     && ends.putIfAbsent(one.id(), one) == null
                     && one.outcome() != FinishedMove.Outcome.DONE) {

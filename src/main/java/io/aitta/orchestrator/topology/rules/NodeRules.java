@@ -167,7 +167,7 @@ final class NodeRules {
                 Reason.NOT_ENOUGH_NODES,
                 "node " + id + " alone holds the topology (table '_meta'); without it the cluster cannot be changed any"
                         + " more: start it again");
-        return overridden(topology, node, node.overrides().givenUp());
+        return overridden(topology, node, node.overrides().declaredLost());
     }
 
     // ---- what follows -------------------------------------------------------------------------------------------

@@ -67,7 +67,7 @@ final class TopologyBuilder {
                         builder.change(event.partition(), partition -> partition.withReplicasWanted(event.replicas())));
         effect(
                 TopologyEvent.MoveCancelled.class,
-                (builder, event) -> builder.underWay.put(
+                (builder, event) -> builder.inProgress.put(
                         event.id(), builder.move(event.id()).cancelled()));
         effect(TopologyEvent.MovesEnded.class, (builder, event) -> event.ends()
                 .forEach(one -> builder.end(one, event.endedMillis())));
@@ -85,7 +85,7 @@ final class TopologyBuilder {
     private final Map<String, List<PartitionInfo>> changed = new HashMap<>();
     private final List<RemovedNode> removed;
     private long movesBegun;
-    private final Map<Long, Move> underWay = new LinkedHashMap<>();
+    private final Map<Long, Move> inProgress = new LinkedHashMap<>();
     private final List<FinishedMove> ended;
     private boolean balancingPaused;
 
@@ -99,7 +99,7 @@ final class TopologyBuilder {
         });
         removed = new ArrayList<>(from.removed());
         movesBegun = from.moves().begun();
-        from.moves().underWay().forEach(move -> underWay.put(move.id(), move));
+        from.moves().inProgress().forEach(move -> inProgress.put(move.id(), move));
         ended = new ArrayList<>(from.moves().ended());
         balancingPaused = from.moves().balancingPaused();
     }
@@ -128,7 +128,7 @@ final class TopologyBuilder {
                 clusterId,
                 nodes.values(),
                 withPartitions,
-                new Moves(movesBegun, List.copyOf(underWay.values()), ended, balancingPaused),
+                new Moves(movesBegun, List.copyOf(inProgress.values()), ended, balancingPaused),
                 removed.subList(forgotten, removed.size()));
     }
 
@@ -176,13 +176,13 @@ final class TopologyBuilder {
         tables.remove(name);
         partitions.remove(name);
         changed.remove(name);
-        underWay.values().removeIf(move -> move.partition().table().equals(name));
+        inProgress.values().removeIf(move -> move.partition().table().equals(name));
     }
 
     private void setReplicas(TopologyEvent.ReplicasSet set) {
         changeTable(set.table(), table -> table.withReplicas(set.replicas()));
         changeable(set.table()).replaceAll(partition -> partition.withReplicasWanted(0));
-        underWay.replaceAll((id, move) ->
+        inProgress.replaceAll((id, move) ->
                 move.partition().table().equals(set.table()) ? move.withReplicasBefore(OptionalInt.empty()) : move);
     }
 
@@ -223,11 +223,11 @@ final class TopologyBuilder {
     private void recover(TopologyEvent.PartitionRecovered recovered) {
         var survivors = new HashSet<>(recovered.survivors());
         change(recovered.partition(), partition -> partition.recovering(survivors));
-        underWay.values().stream()
+        inProgress.values().stream()
                 .filter(move -> move.partition().equals(recovered.partition()))
                 .findFirst()
                 .ifPresent(move -> {
-                    underWay.remove(move.id());
+                    inProgress.remove(move.id());
                     ended.add(new FinishedMove(
                             move,
                             FinishedMove.Outcome.FAILED,
@@ -239,8 +239,8 @@ final class TopologyBuilder {
     // ---- moves --------------------------------------------------------------------------------------------------
 
     private Move move(long id) {
-        return Optional.ofNullable(underWay.get(id))
-                .orElseThrow(() -> new IllegalArgumentException("move " + id + " is not under way"));
+        return Optional.ofNullable(inProgress.get(id))
+                .orElseThrow(() -> new IllegalArgumentException("move " + id + " is not in progress"));
     }
 
     private void begin(Move move) {
@@ -248,13 +248,13 @@ final class TopologyBuilder {
             throw new IllegalArgumentException("move " + move.id() + " after move " + movesBegun);
         }
         movesBegun = move.id();
-        underWay.put(move.id(), move);
+        inProgress.put(move.id(), move);
         move.to().ifPresent(to -> change(move.partition(), partition -> partition.with(ReplicaInfo.learner(to))));
     }
 
     private void end(MoveEnd end, long endedMillis) {
         Move move = move(end.id());
-        underWay.remove(move.id());
+        inProgress.remove(move.id());
         ended.add(new FinishedMove(move, end.outcome(), end.message(), endedMillis));
         change(move.partition(), partition -> move.ended(partition, end.outcome() == FinishedMove.Outcome.DONE));
     }

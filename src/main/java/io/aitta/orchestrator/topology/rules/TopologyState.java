@@ -52,7 +52,7 @@ public final class TopologyState {
         rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
         rule(TopologyCommand.RegisterNode.class, NodeRules::register);
         rule(TopologyCommand.BeginMoves.class, MoveRules::begin);
-        rule(TopologyCommand.GiveUpMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));
+        rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));
         rule(TopologyCommand.ReportPromoted.class, MoveRules::promoted);
         rule(TopologyCommand.EndMoves.class, MoveRules::end);
         rule(TopologyCommand.ReportBalanced.class, TableRules::balanced);

@@ -89,8 +89,8 @@ class BackupCreatorTest extends BackupFixture {
     @Test
     void aPermanentRejectionAbortsTheBackupAtOnce() {
         source.fault = (partition, number) -> {
-            throw new AittaException.Refused(
-                    AittaException.Refused.Kind.PRECONDITION, "PERMISSION_DENIED", "PERMISSION_DENIED");
+            throw new AittaException.Rejected(
+                    AittaException.Rejected.Kind.PRECONDITION, "PERMISSION_DENIED", "PERMISSION_DENIED");
         };
         assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).hasMessageContaining("PERMISSION_DENIED");
         assertThat(source.readings).hasSizeLessThanOrEqualTo(BackupCreator.PARALLEL);
@@ -122,7 +122,7 @@ class BackupCreatorTest extends BackupFixture {
 
     private long filesThatAreWhole() throws IOException {
         try (var all = Files.walk(root)) {
-            return all.filter(file -> file.toString().endsWith(".pieces")).count();
+            return all.filter(file -> file.toString().endsWith(".records")).count();
         }
     }
 

@@ -62,7 +62,7 @@ class BackupFilesTest extends BackupFixture {
     @Test
     void allIsWellAsLongAsNothingHappens() throws IOException {
         assertThat(problems()).isEmpty();
-        assertThat(files(".pieces")).hasSize(6);
+        assertThat(files(".records")).hasSize(6);
         assertThat(new BackupDirectory(root).manifest(2).holdsAllData()).isFalse();
     }
 
@@ -70,7 +70,7 @@ class BackupFilesTest extends BackupFixture {
     @Tag("slow")
     void anyCorruptByteIsFoundAndItsFileNamed() throws IOException {
         var random = new Random(5);
-        for (Path file : files(".pieces")) {
+        for (Path file : files(".records")) {
             byte[] before = Files.readAllBytes(file);
             for (int tries = 0; tries < 60; tries++) {
                 byte[] corrupt = before.clone();
@@ -86,7 +86,7 @@ class BackupFilesTest extends BackupFixture {
 
     @Test
     void aFileThatIsCutOffOrTooLongIsNamed() throws IOException {
-        Path file = files(".pieces").get(0);
+        Path file = files(".records").get(0);
         byte[] before = Files.readAllBytes(file);
         for (int length = 0; length < before.length; length++) {
             Files.write(file, Arrays.copyOf(before, length));
@@ -98,8 +98,8 @@ class BackupFilesTest extends BackupFixture {
 
     @Test
     void aFileThatIsMissingOrAnotherOneIsNamed() throws IOException {
-        Path file = files("00000.pieces").get(0);
-        Path other = files("00001.pieces").get(0);
+        Path file = files("00000.records").get(0);
+        Path other = files("00001.records").get(0);
         byte[] before = Files.readAllBytes(file);
         Files.copy(other, file, java.nio.file.StandardCopyOption.REPLACE_EXISTING);
         assertThat(problems()).singleElement().asString().contains(file.toString(), "another partition or backup");
@@ -112,7 +112,7 @@ class BackupFilesTest extends BackupFixture {
 
     @Test
     void aWholeFileOfAnEarlierTimeIsNotTakenForThisOne() throws IOException {
-        String name = "000001/u." + target.table("u").orElseThrow().getCreatedEpoch() + "/00000.pieces";
+        String name = "000001/u." + target.table("u").orElseThrow().getCreatedEpoch() + "/00000.records";
         Path file = root.resolve(name);
         Path elsewhere = root.resolveSibling(root.getFileName() + "-elsewhere");
         try {

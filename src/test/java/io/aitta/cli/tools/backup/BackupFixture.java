@@ -7,7 +7,7 @@ import io.aitta.SingleNodeFixture;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.WriteOutcome;
-import io.aitta.proto.v1.BackupPiece;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
@@ -36,9 +36,9 @@ abstract class BackupFixture extends SingleNodeFixture {
 
     /** The node, with faults. */
     static final class Source implements BackupSource {
-        /** Called before each piece is returned. May throw. */
+        /** Called before each record is returned. May throw. */
         interface Fault {
-            void beforePiece(int partition, int number);
+            void beforeRecord(int partition, int number);
         }
 
         static final Fault NO_FAULT = (partition, number) -> {};
@@ -78,8 +78,8 @@ abstract class BackupFixture extends SingleNodeFixture {
                 private int number;
 
                 @Override
-                public BackupPiece next(Duration timeout) {
-                    fault.beforePiece(partition, number++);
+                public BackupRecord next(Duration timeout) {
+                    fault.beforeRecord(partition, number++);
                     return reading.next(timeout);
                 }
 
@@ -124,14 +124,14 @@ abstract class BackupFixture extends SingleNodeFixture {
         return rows;
     }
 
-    /** Returns all pieces of a full backup of a partition. */
-    static List<BackupPiece> pieces(String table, int partition) {
-        var pieces = new ArrayList<BackupPiece>();
+    /** Returns all records of a full backup of a partition. */
+    static List<BackupRecord> records(String table, int partition) {
+        var records = new ArrayList<BackupRecord>();
         try (var stream = aitta.client().readPartition(table, partition, Optional.empty())) {
             do {
-                pieces.add(stream.next(TIMEOUT).orElseThrow());
-            } while (!pieces.get(pieces.size() - 1).hasEnd());
+                records.add(stream.next(TIMEOUT).orElseThrow());
+            } while (!records.get(records.size() - 1).hasEnd());
         }
-        return pieces;
+        return records;
     }
 }

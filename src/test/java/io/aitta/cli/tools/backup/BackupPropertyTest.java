@@ -128,8 +128,8 @@ class BackupPropertyTest extends BackupFixture {
     /** Returns the node's time of the last write, and waits until further writes get a later one. */
     private long pointInTime() {
         long millis = IntStream.range(0, PARTITIONS)
-                .mapToObj(partition -> pieces("t", partition))
-                .mapToLong(pieces -> pieces.get(pieces.size() - 1).getEnd().getTimestampMillis())
+                .mapToObj(partition -> records("t", partition))
+                .mapToLong(records -> records.get(records.size() - 1).getEnd().getTimestampMillis())
                 .max()
                 .orElseThrow();
         Eventually.holds(() -> assertThat(System.currentTimeMillis()).isGreaterThan(millis + 1));

@@ -69,8 +69,8 @@ class ReplayedRowsTest extends SingleNodeFixture {
                 .isTrue();
         var window = restoreAt(4_000);
         assertThat(window.rows()).isEqualTo(1);
-        assertThat(BackupFixture.pieces("default", 0))
-                .flatMap(piece -> piece.getEvents().getEventsList())
+        assertThat(BackupFixture.records("default", 0))
+                .flatMap(record -> record.getEvents().getEventsList())
                 .flatMap(Event::getFieldsList)
                 .isEqualTo(fields("h", "a", "1").getFieldsList());
         assertThat(aitta.client()

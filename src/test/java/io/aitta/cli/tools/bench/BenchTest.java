@@ -72,7 +72,7 @@ class BenchTest {
                 var report = run(plan);
                 assertThat(report.errors()).as("%s", workload).isEmpty();
                 assertThat(report.missing()).isZero();
-                assertThat(report.unanswered()).isZero();
+                assertThat(report.timedOut()).isZero();
                 assertThat(report.latencies().keySet())
                         .as("%s", workload)
                         .allMatch(workload::has)
@@ -178,7 +178,7 @@ class BenchTest {
         var report = bench[0].run();
         assertThat(report.seconds()).isBetween(0.5, 5.0);
         assertThat(report.operations()).isPositive();
-        assertThat(report.unanswered()).isZero();
+        assertThat(report.timedOut()).isZero();
     }
 
     @Test
@@ -198,7 +198,7 @@ class BenchTest {
                 0,
                 true,
                 Duration.ofMillis(100)));
-        assertThat(report.unanswered()).isEqualTo(3);
+        assertThat(report.timedOut()).isEqualTo(3);
         assertThat(report.operations()).isZero();
     }
 

@@ -71,8 +71,8 @@ class ImportLimitsTest {
     /** With pauses, this would exceed the time limit of the test. */
     @Test
     void writesToAFullDiskFailWithoutPauses() {
-        var full = new AittaException.Refused(
-                AittaException.Refused.Kind.EXHAUSTED, "DISK_FULL", "full", Duration.ofSeconds(5), Map.of(), null);
+        var full = new AittaException.Rejected(
+                AittaException.Rejected.Kind.EXHAUSTED, "DISK_FULL", "full", Duration.ofSeconds(5), Map.of(), null);
         var window = new WriteWindow<Boolean>(512, 5);
         var errors = new ArrayList<AittaException>();
         for (int i = 0; i < 512; i++) {

@@ -76,9 +76,9 @@ class MoveRulesTest {
         cluster.accept(migrate(0, second.value(), "n4"));
         assertThat(nodes(0)).containsExactly(before.get(0), second, before.get(2), id("n4"));
         assertThat(cluster.partition("default", 0).learners()).containsExactly(id("n4"));
-        Move move = cluster.topology().moves().underWay(1).orElseThrow();
-        assertThat(move.cause()).isEqualTo(Move.Cause.ORDERED);
-        assertThat(move.begunMillis()).isEqualTo(TopologyDriver.NOW_MILLIS);
+        Move move = cluster.topology().moves().inProgress(1).orElseThrow();
+        assertThat(move.cause()).isEqualTo(Move.Cause.MANUAL);
+        assertThat(move.startedMillis()).isEqualTo(TopologyDriver.NOW_MILLIS);
 
         cluster.accept(new ReportPromoted(List.of(new Preference(cluster.id("default", 0), id("n4")))));
         assertThat(cluster.partition("default", 0).learners()).isEmpty();
@@ -89,7 +89,7 @@ class MoveRulesTest {
         assertThat(nodes(0)).containsExactly(before.get(0), id("n4"), before.get(2));
         assertThat(cluster.partition("default", 0).initialVoters()).isEmpty();
         assertThat(cluster.partition("default", 0).replicasWanted()).isZero();
-        assertThat(cluster.topology().moves().underWay()).isEmpty();
+        assertThat(cluster.topology().moves().inProgress()).isEmpty();
         assertThat(cluster.topology().moves().ended(1)).contains(new FinishedMove(move, Outcome.DONE, "said", 88));
         cluster.unchangedBy(end(1, Outcome.DONE));
     }
@@ -109,7 +109,7 @@ class MoveRulesTest {
         PartitionInfo before = cluster.partition("default", 0);
         cluster.accept(migrate(0, "n1", "n4"));
         cluster.accept(new CancelMove(1));
-        assertThat(cluster.topology().moves().underWay(1).orElseThrow().cancelling())
+        assertThat(cluster.topology().moves().inProgress(1).orElseThrow().cancelling())
                 .isTrue();
         cluster.unchangedBy(new CancelMove(1));
         cluster.accept(end(1, Outcome.CANCELLED));
@@ -144,7 +144,7 @@ class MoveRulesTest {
     void aDroppedTableTakesItsMovesWithIt() {
         cluster.accept(migrate(0, "n1", "n4"));
         cluster.accept(new DropTable("default"));
-        assertThat(cluster.topology().moves().underWay()).isEmpty();
+        assertThat(cluster.topology().moves().inProgress()).isEmpty();
         cluster.unchangedBy(end(1, Outcome.DONE));
     }
 
@@ -321,7 +321,7 @@ class MoveRulesTest {
 
         cluster.accept(inEpoch(before.epoch().value()));
         Rejection second = cluster.rejected(migrate(0, "n2", "n5"));
-        assertThat(second.reason()).isEqualTo(Reason.MOVE_UNDER_WAY);
+        assertThat(second.reason()).isEqualTo(Reason.MOVE_IN_PROGRESS);
         assertThat(second.message()).contains("number 1");
     }
 
@@ -386,7 +386,7 @@ class MoveRulesTest {
                 PlannedMove.add(cluster.id("default", 2), id("n4"), Role.LEARNER, Move.Cause.FILL));
         assertThat(reason(new BeginMoves(new Epoch(1), plan, 1))).isEqualTo(Reason.STALE_EPOCH);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), plan, 5));
-        assertThat(cluster.topology().moves().underWay())
+        assertThat(cluster.topology().moves().inProgress())
                 .extracting(Move::id, move -> move.partition().partition())
                 .containsExactly(tuple(1L, 3), tuple(2L, 0), tuple(3L, 2));
         cluster.unchangedBy(new BeginMoves(cluster.topology().epoch(), plan, 6));
@@ -454,7 +454,7 @@ class MoveRulesTest {
         assertThat(after.replicas()).containsExactly(ReplicaInfo.voter(id("n3")));
         assertThat(after.initialVoters()).isEmpty();
         assertThat(after.recovering()).isTrue();
-        assertThat(cluster.topology().moves().underWay()).isEmpty();
+        assertThat(cluster.topology().moves().inProgress()).isEmpty();
         assertThat(cluster.topology().moves().ended(1).orElseThrow().outcome()).isEqualTo(Outcome.FAILED);
 
         cluster.accept(new ReportRecovered(List.of(after.id(), cluster.id("default", 1))));
@@ -488,7 +488,7 @@ class MoveRulesTest {
     }
 
     private PlannedMove planned(int partition, String from, String to) {
-        return PlannedMove.replace(cluster.id("default", partition), id(from), id(to), Move.Cause.ORDERED);
+        return PlannedMove.replace(cluster.id("default", partition), id(from), id(to), Move.Cause.MANUAL);
     }
 
     private static MoveReplica migrate(int partition, String from, String to) {

@@ -274,7 +274,7 @@ class NodeRulesTest {
         assertThat(cluster.rejected(new RemoveNode(id("n9"), true)).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
 
         cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
-        assertThat(cluster.node("n1").overrides()).isEqualTo(NodeOverrides.NONE.givenUp());
+        assertThat(cluster.node("n1").overrides()).isEqualTo(NodeOverrides.NONE.declaredLost());
         cluster.unchangedBy(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
     }
 

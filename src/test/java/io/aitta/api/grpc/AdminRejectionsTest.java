@@ -1,6 +1,6 @@
 package io.aitta.api.grpc;
 
-import static io.aitta.api.Refusals.rejected;
+import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
@@ -48,7 +48,7 @@ import org.junit.jupiter.api.Test;
  * Checks that invalid requests are rejected with a reason, the field and the valid values, before they reach the
  * orchestrator.
  */
-class AdminRefusalsTest {
+class AdminRejectionsTest {
     private static final int LAST = 4_095;
     /** Methods whose requests cannot be invalid, or that {@link AdminServiceTest} tests. */
     private static final Set<String> ELSEWHERE = Set.of(

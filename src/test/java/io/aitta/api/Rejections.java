@@ -11,14 +11,14 @@ import io.grpc.StatusRuntimeException;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 
 /** A call that was rejected, read as a client reads it. */
-public record Refusals(StatusRuntimeException failure) {
-    public static Refusals rejected(ThrowingCallable call) {
+public record Rejections(StatusRuntimeException failure) {
+    public static Rejections rejected(ThrowingCallable call) {
         StatusRuntimeException failure = catchThrowableOfType(StatusRuntimeException.class, call);
         assertThat(failure).as("the call was not rejected").isNotNull();
-        return new Refusals(failure);
+        return new Rejections(failure);
     }
 
-    public Refusals with(Status.Code code, String reason) {
+    public Rejections with(Status.Code code, String reason) {
         assertThat(failure.getStatus().getCode()).as(failure.getMessage()).isEqualTo(code);
         ErrorInfo info = OpenServer.detail(failure, ErrorInfo.class);
         assertThat(info.getReason()).isEqualTo(reason);
@@ -26,12 +26,12 @@ public record Refusals(StatusRuntimeException failure) {
         return this;
     }
 
-    public Refusals saying(String... parts) {
+    public Rejections saying(String... parts) {
         assertThat(failure.getStatus().getDescription()).contains(parts);
         return this;
     }
 
-    public Refusals blaming(String field) {
+    public Rejections blaming(String field) {
         BadRequest bad = OpenServer.detail(failure, BadRequest.class);
         assertThat(bad.getFieldViolationsList())
                 .extracting(BadRequest.FieldViolation::getField)
@@ -39,7 +39,7 @@ public record Refusals(StatusRuntimeException failure) {
         return this;
     }
 
-    public Refusals toBeRetried() {
+    public Rejections toBeRetried() {
         RetryInfo retry = OpenServer.detail(failure, RetryInfo.class);
         assertThat(retry.getRetryDelay().getSeconds() + retry.getRetryDelay().getNanos())
                 .isPositive();

@@ -10,8 +10,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** Calls services directly, without gRPC, and waits for their results. */
-final class Answers {
-    private Answers() {}
+final class Responses {
+    private Responses() {}
 
     static Call soon() {
         return withinMillis(20_000);

@@ -56,7 +56,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * canned, because one node can neither move replicas nor be removed.
  */
 @Timeout(60)
-class OrderCommandsTest extends SingleNodeFixture {
+class AdminCommandsTest extends SingleNodeFixture {
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
 
@@ -97,7 +97,7 @@ class OrderCommandsTest extends SingleNodeFixture {
                 .setFrom(from)
                 .setTo(to)
                 .setLearner(learner)
-                .setCause(MoveCause.MOVE_CAUSE_ORDERED)
+                .setCause(MoveCause.MOVE_CAUSE_MANUAL)
                 .setPhase(MigrationPhase.MIGRATION_PHASE_WAITING);
         return MigrateResponse.newBuilder().setEpoch(2).setMigration(migration).build();
     }
@@ -150,7 +150,7 @@ class OrderCommandsTest extends SingleNodeFixture {
         shell.run("remove-replica", "users", "3", "n2").prints("move 7 begun: users/3 -n2, epoch 2\n");
         var json = json("add-replica", "users", "3", "n2");
         assertThat(json.at("/migration/phase").asText()).isEqualTo("waiting");
-        assertThat(json.at("/migration/cause").asText()).isEqualTo("ordered");
+        assertThat(json.at("/migration/cause").asText()).isEqualTo("manual");
         assertThat(json.get("migration").fieldNames())
                 .toIterable()
                 .containsExactly(
@@ -164,10 +164,10 @@ class OrderCommandsTest extends SingleNodeFixture {
                         "phase",
                         "percent",
                         "lag",
-                        "copied_bytes",
-                        "copy_bytes",
+                        "received_bytes",
+                        "snapshot_bytes",
                         "message",
-                        "begun_millis",
+                        "started_millis",
                         "ended_millis");
     }
 
@@ -251,18 +251,18 @@ class OrderCommandsTest extends SingleNodeFixture {
     @Test
     void waitingForADrainShowsProgressUntilTheNodeIsEmpty() {
         proxy.stub(DescribeNodeRequest.class, drained(2), drained(2), drained(0));
-        var underWay = moves(
-                move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20),
-                move(3, "n1", "n3", MigrationPhase.MIGRATION_PHASE_COPYING, 20));
+        var inProgress = moves(
+                move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 20),
+                move(3, "n1", "n3", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 20));
         proxy.stub(
                 ListMigrationsRequest.class,
-                underWay,
-                underWay,
+                inProgress,
+                inProgress,
                 moves(move(2, "n2", "n3", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         var result = shell.run("node", "drain", "n2", "--wait");
         result.prints("node n2 is empty, epoch 2\n");
         assertThat(result.err())
-                .startsWith("move 2: users/3 n2 -> n3 (drain) copying, 20 %\nnode n2: 2 replicas left\n")
+                .startsWith("move 2: users/3 n2 -> n3 (drain) snapshot, 20 %\nnode n2: 2 replicas left\n")
                 .endsWith("node n2: 0 replicas left\n")
                 .doesNotContain("move 3");
     }
@@ -328,7 +328,7 @@ class OrderCommandsTest extends SingleNodeFixture {
     void aMoveIsWaitedForUntilItIsDone() throws Exception {
         proxy.stub(
                 ListMigrationsRequest.class,
-                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_COPYING, 0)),
+                moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 0)),
                 moves(move(7, "n1", "n2", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         shell.run("migrate", "users", "3", "n1", "n2", "--wait")
                 .prints("move 7: users/3 n1 -> n2 (drain) done after 1m5s\n");
@@ -379,8 +379,8 @@ class OrderCommandsTest extends SingleNodeFixture {
         proxy.stub(RebalanceRequest.class, q -> q.getDryRun() ? nothing : plan);
         proxy.stub(
                 ListMigrationsRequest.class,
-                moves(move(7, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 0)),
-                moves(move(7, "n1", "n4", MigrationPhase.MIGRATION_PHASE_COPYING, 0)),
+                moves(move(7, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 0)),
+                moves(move(7, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 0)),
                 moves());
         var waited = shell.run("rebalance", "--wait");
         assertThat(waited.status()).as(waited.err()).isZero();

@@ -9,7 +9,6 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ResultStream;
 import io.aitta.cli.command.Values;
-import io.aitta.cli.node.ServeCommand;
 import io.aitta.cli.text.Durations;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.AdminGrpc;
@@ -23,9 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -37,7 +34,6 @@ import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.MissingParameterException;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
@@ -47,23 +43,10 @@ import picocli.CommandLine.UnmatchedArgumentException;
  * fails prints one sentence and returns its exit status; it never throws. Not thread-safe.
  */
 final class Cli implements AutoCloseable {
-    /** The exit codes as the help explains them; see {@link ExitStatus}. */
-    private static final Map<String, String> EXIT_CODES = UsageMessageSpec.keyValuesMap(
-            "0:done",
-            "1:not found: the key, table, node or the like; or a condition does not hold, or a wait timed out",
-            "2:bad input: the command line is wrong, or a key, value or name is not acceptable",
-            "3:rejected or unavailable: nothing happened",
-            "4:outcome unknown: it may or may not have happened; or the output could not be written",
-            "141:the program that reads the output has exited");
-
     /** Java replaces bytes that are not valid UTF-8 by this character. */
     private static final char NOT_UTF8 = '\uFFFD';
 
     private static final int MAX_FRAMES_OF_DEFECT = 4;
-
-    private static final int HELP_WIDTH = 100;
-    private static final List<Class<?>> NOT_AT_A_PROMPT =
-            List.of(QuickstartCommand.class, ServeCommand.class, ReplCommands.ReplCommand.class);
 
     static {
         // Otherwise picocli searches all jars for Groovy, and builds converters for types that no option has.
@@ -153,14 +136,7 @@ final class Cli implements AutoCloseable {
      */
     CommandLine commandLineFor(String... words) {
         var root = new CommandLine(new Aitta());
-        List<Class<?>> available = Subcommands.all();
-        if (prompt) {
-            available.removeAll(NOT_AT_A_PROMPT);
-        }
-        Subcommands.neededFor(root.getCommandSpec(), available, words).forEach(root::addSubcommand);
-        if (prompt) {
-            root.addSubcommand("use", new ClusterCommands.UseCommand(this::use));
-        }
+        Subcommands.addTo(root, prompt, words);
         // Arguments are taken as typed: '@alice' is not a file of arguments, '-temp' is not '-t emp', and the word
         // after '--if-value' is always its value.
         root.setExpandAtFiles(false);
@@ -176,8 +152,6 @@ final class Cli implements AutoCloseable {
         eachCommand(root, this::prepare);
         root.setOut(new PrintWriter(io.out(), true));
         root.setErr(new PrintWriter(io.err(), true));
-        root.setUsageHelpWidth(HELP_WIDTH);
-        root.setUsageHelpLongOptionsMaxWidth(30);
         root.setColorScheme(CommandLine.Help.defaultColorScheme(io.colours() ? Ansi.AUTO : Ansi.OFF));
         root.setParameterExceptionHandler((e, args) -> fail(e.getCommandLine(), ExitStatus.BAD_INPUT, sentence(e)));
         root.setExecutionExceptionHandler((e, command, result) -> failed(command, e));
@@ -242,25 +216,10 @@ final class Cli implements AutoCloseable {
         if (command.getCommand() instanceof CliCommand cluster) {
             cluster.attach(io, defaults, clients, prompt);
         }
-        var usage = command.getCommandSpec().usageMessage();
-        usage.exitCodeListHeading("%nExit codes:%n");
-        usage.exitCodeList(EXIT_CODES);
-        usage.synopsisSubcommandLabel("COMMAND");
-        usage.sortOptions(false);
-        usage.descriptionHeading("%n");
-        // Each element of a description is a paragraph.
-        usage.description(String.join("\n\n", usage.description()).split("\n", -1));
-        usage.parameterListHeading("%nParameters:%n");
-        usage.optionListHeading("%nOptions:%n");
-        usage.commandListHeading("%nCommands:%n");
-        if (command.getCommand() instanceof Callable) {
-            // In our commands, the footer's heading describes the JSON output, and the footer has the examples.
-            String json = usage.footerHeading().isEmpty()
-                    ? ""
-                    : "\n" + usage.footerHeading().strip() + "\n";
-            usage.footer((json + "\nExamples:\n" + String.join("\n", usage.footer())).split("\n"));
-            usage.footerHeading("");
+        if (command.getCommand() instanceof ClusterCommands.UseCommand use) {
+            use.onUse(this::use);
         }
+        HelpFormat.applyTo(command);
     }
 
     private static void eachCommand(CommandLine command, Consumer<CommandLine> action) {

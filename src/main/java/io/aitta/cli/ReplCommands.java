@@ -15,13 +15,8 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /** The commands {@code repl}, {@code help} and {@code completion}. */
-@Command(
-        subcommands = {
-            ReplCommands.ReplCommand.class,
-            ReplCommands.CompletionCommand.class,
-            ReplCommands.HelpCommand.class
-        })
 final class ReplCommands {
+    private ReplCommands() {}
 
     @Command(
             name = "repl",

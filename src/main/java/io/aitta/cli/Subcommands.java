@@ -3,44 +3,88 @@ package io.aitta.cli;
 import io.aitta.cli.cluster.ClusterCommands;
 import io.aitta.cli.keys.KeyCommands;
 import io.aitta.cli.node.ServeCommand;
-import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * The subcommands of {@code aitta}. Picocli builds the model of a command by reflection, and doing so for all of them
- * takes longer than most commands run. So a command line gets only the subcommand that it names.
+ * The subcommands of {@code aitta} and their aliases. Picocli builds the model of a command by reflection, and doing so
+ * for all of them takes longer than most commands run. So a command line gets only the subcommand that it names.
  */
 final class Subcommands {
+    /** Commands that the help lists under one heading. */
+    record Group(String heading, List<Class<?>> commands) {}
+
+    /**
+     * Another name for a command, possibly with options.
+     *
+     * @param path the words that normally name {@code command}
+     */
+    record Alias(String name, Class<?> command, String path, List<String> options) {
+        private CommandLine commandLine() {
+            var alias = new CommandLine(command);
+            CommandSpec spec = alias.getCommandSpec().name(name).preprocessor((arguments, self, argument, info) -> {
+                options.forEach(arguments::push);
+                return false;
+            });
+            String summary = "Alias for 'aitta " + (path + " " + String.join(" ", options)).strip() + "'.";
+            var usage = spec.usageMessage();
+            usage.description(Stream.concat(Stream.of(summary), Stream.of(usage.description()))
+                    .toArray(String[]::new));
+            return alias;
+        }
+    }
+
+    static final List<Group> GROUPS = List.of(
+            new Group("Running nodes", List.of(QuickstartCommand.class, ServeCommand.class)),
+            new Group("Keys", KeyCommands.BASIC),
+            new Group("Batches and ranges", KeyCommands.BATCHES_AND_RANGES),
+            new Group("Export and import", KeyCommands.EXPORT_AND_IMPORT),
+            new Group("Backups", ClusterCommands.BACKUPS),
+            new Group("Cluster administration", ClusterCommands.ADMINISTRATION),
+            new Group("Replica placement", ClusterCommands.PLACEMENT),
+            new Group("Monitoring and diagnostics", ClusterCommands.DIAGNOSTICS),
+            new Group(
+                    "Shell",
+                    List.of(
+                            ReplCommands.ReplCommand.class,
+                            ClusterCommands.UseCommand.class,
+                            ReplCommands.CompletionCommand.class,
+                            ReplCommands.HelpCommand.class)));
+
+    /** The names that the systems in docs/ORIGINS.md use. */
+    static final List<Alias> ALIASES = List.of(
+            new Alias("move", ClusterCommands.MIGRATE, "migrate", List.of()),
+            new Alias("leave", ClusterCommands.NODE_REMOVE, "node remove", List.of("--drain")));
+
+    private static final Set<String> ONLY_AT_A_PROMPT = Set.of("use");
+    private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "repl");
+
     /** These print something about all other commands. */
     private static final Set<String> NEED_ALL = Set.of("help", "completion");
 
     private Subcommands() {}
 
-    /** Returns all subcommands, in the order of the help. */
-    static List<Class<?>> all() {
-        var all = new ArrayList<Class<?>>(List.of(QuickstartCommand.class, ServeCommand.class));
-        for (Class<?> group : List.of(KeyCommands.class, ClusterCommands.class, ReplCommands.class)) {
-            all.addAll(List.of(group.getAnnotation(Command.class).subcommands()));
-        }
-        return all;
+    /** Adds the subcommand that the words name; all of them if there is none, for the help or an error message. */
+    static void addTo(CommandLine root, boolean prompt, String... words) {
+        var available = new LinkedHashMap<String, Supplier<Object>>();
+        GROUPS.forEach(group -> group.commands().forEach(command -> available.put(nameOf(command), () -> command)));
+        ALIASES.forEach(alias -> available.put(alias.name(), alias::commandLine));
+        available.keySet().removeAll(prompt ? NOT_AT_A_PROMPT : ONLY_AT_A_PROMPT);
+        firstOperand(root.getCommandSpec(), words)
+                .filter(name -> available.containsKey(name) && !NEED_ALL.contains(name))
+                .ifPresent(name -> available.keySet().retainAll(Set.of(name)));
+        available.forEach((name, command) -> root.addSubcommand(name, command.get()));
     }
 
-    /** Returns the subcommand that the words name; all of them if there is none, for the help or an error message. */
-    static List<Class<?>> neededFor(CommandSpec root, List<Class<?>> all, String... words) {
-        return firstOperand(root, words)
-                .filter(name -> !NEED_ALL.contains(name))
-                .flatMap(name ->
-                        all.stream().filter(type -> nameOf(type).equals(name)).findFirst())
-                .<List<Class<?>>>map(List::of)
-                .orElse(all);
-    }
-
-    private static String nameOf(Class<?> command) {
+    static String nameOf(Class<?> command) {
         return command.getAnnotation(Command.class).name();
     }
 

@@ -14,6 +14,7 @@ import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import picocli.CommandLine;
@@ -83,6 +84,25 @@ class HelpTest {
                         .doesNotThrowAnyException();
             }
         }
+    }
+
+    @Test
+    void listsEveryCommandOnceUnderAHeading() {
+        String help = new Shell("127.0.0.1:1").run("--help").out();
+        try (var cli = new Cli(io())) {
+            cli.commandLine().getSubcommands().keySet().forEach(name -> assertThat(help)
+                    .containsOnlyOnce("\n  " + name + "  "));
+        }
+        assertThat(help)
+                .contains("\nKeys:\n  get  ", "\nAliases:\n  move  ", "Alias for 'aitta node remove --drain'.")
+                .doesNotContain("\n  use  ");
+    }
+
+    @Test
+    void thePromptListsOnlyItsOwnCommands() {
+        assertThat(new Shell("127.0.0.1:1").withInput("help\n").prompt().out())
+                .contains("\nShell:\n  use  ")
+                .doesNotContain("Running nodes:");
     }
 
     /** Returns the example lines of a command's help. A line that is continued with a backslash counts as one line. */

@@ -2,12 +2,11 @@ package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.command.Polling;
-import io.aitta.cli.text.Durations;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.DescribeNodeRequest;
+import io.aitta.proto.v1.DescribeNodeResponse;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.DescribeTableRequest;
@@ -28,6 +27,9 @@ import picocli.CommandLine.Parameters;
  * exist, the exit code is 1, like that of {@code get} for a missing key.
  */
 abstract class AdminCliCommand extends CliCommand {
+    /** The status of a wait while the responses have an older epoch than the change that is waited for. */
+    static final String STALE_RESPONSE = "the node that responded does not know of this change yet";
+
     private static final int MAX_TYPED_BYTES = 1_024;
 
     abstract int execute();
@@ -46,23 +48,13 @@ abstract class AdminCliCommand extends CliCommand {
         return respond(sentence + ", epoch " + response.getEpoch(), response);
     }
 
-    /** Waits until {@code check} finds nothing missing. Fails after the time limit, if there is one, or at Ctrl-C. */
-    final void await(Optional<Duration> within, Polling.Check check) {
-        var result = Polling.until(within, check);
-        switch (result.end()) {
-            case DONE -> {}
-            case TOO_LATE ->
-                throw CommandException.notFound("not done within " + Durations.shown(within.orElseThrow())
-                        + ", but it goes on: " + result.missing());
-            case INTERRUPTED ->
-                throw new CommandException(
-                        ExitStatus.INTERRUPTED, "no longer waiting, but it goes on: " + result.missing());
-        }
-    }
-
     final DescribeTableResponse describeTable(String name) {
         return admin().describeTable(
                         DescribeTableRequest.newBuilder().setName(name).build());
+    }
+
+    final DescribeNodeResponse describeNode(String id) {
+        return admin().describeNode(DescribeNodeRequest.newBuilder().setNode(id).build());
     }
 
     /** Returns one partition with the current state of its replicas. */
@@ -80,11 +72,6 @@ abstract class AdminCliCommand extends CliCommand {
     final ListMigrationsResponse migrations(String table, boolean ended) {
         var request = ListMigrationsRequest.newBuilder().setTable(table).setEnded(ended);
         return admin().listMigrations(request.build());
-    }
-
-    /** Shows progress on stderr, because stdout is for the result. */
-    final MovesProgress progress() {
-        return new MovesProgress(io().err(), io().terminal());
     }
 
     /**

@@ -6,7 +6,7 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
-import io.aitta.cli.command.TransferProgress;
+import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
@@ -91,24 +91,22 @@ final class BackupCommand extends CommandGroup {
         private boolean resume;
 
         @Mixin
-        private TransferProgress.ProgressMixin progress;
+        private ProgressMixin progress;
 
         @Override
         int execute() {
             var place = new BackupDirectory(directory);
-            var shown = progress.begin(io());
             var create = new BackupCreator(
                     place,
                     BackupSource.of(client(), common().timeout()),
                     new BackupCreator.Options(namedTable(), full, resume),
-                    now -> shown.update(now.events(), now.bytes(), now.partitionsDone(), now.partitions()),
+                    now -> progress.update(now.events(), now.bytes(), now.partitionsDone(), now.partitions()),
                     this::complain);
-            long begun = System.nanoTime();
-            try (shown;
-                    var interrupts = InterruptHandler.onCtrlC(create::stop)) {
+            progress.start();
+            try (var interrupts = InterruptHandler.onCtrlC(create::stop)) {
                 var made = create.run();
-                shown.end(made.events(), made.bytes());
-                return report(place, made, Duration.ofNanos(System.nanoTime() - begun));
+                progress.finish(made.events(), made.bytes());
+                return report(place, made, progress.elapsed());
             } catch (IOException e) {
                 throw CommandException.rejected(failed(e).getMessage()
                         + (Files.isDirectory(place.root())
@@ -144,16 +142,14 @@ final class BackupCommand extends CommandGroup {
             footer = "  aitta backup verify /backups/shop")
     static final class VerifyCommand extends OfBackups {
         @Mixin
-        private TransferProgress.ProgressMixin progress;
+        private ProgressMixin progress;
 
         @Override
         int run(BackupDirectory place) throws IOException {
-            BackupVerifier.Report report;
-            try (var shown = progress.begin(io())) {
-                int[] files = new int[1];
-                report = new BackupVerifier(place, bytes -> shown.update(++files[0], bytes, 0, 0)).run();
-                shown.end(report.files(), report.bytes());
-            }
+            int[] files = new int[1];
+            progress.start();
+            var report = new BackupVerifier(place, bytes -> progress.update(++files[0], bytes, 0, 0)).run();
+            progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
                 throw CommandException.badInput("no complete backup found in " + Values.quoted(directory.toString()));
             }

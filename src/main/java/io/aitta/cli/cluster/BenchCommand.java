@@ -6,6 +6,7 @@ import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.keys.ReadMixin;
@@ -146,15 +147,13 @@ final class BenchCommand extends CliCommand {
             description = "Check that each value is one that was written for its key. A missing key is an error.")
     private boolean verify;
 
-    @Option(
-            names = "--progress",
-            description = "Print the progress on stderr each second, even if it is not a terminal.")
-    private boolean progress;
+    @Mixin
+    private ProgressMixin progress;
 
     @Override
     public Integer call() throws InterruptedException {
         BenchPlan plan = plan();
-        var output = new BenchOutput(plan, tableName(), transport, io().err());
+        var output = new BenchOutput(plan, tableName(), transport);
         Defaults common = common();
         var builder = AittaClient.builder()
                 .endpoints(common.parsedEndpoints())
@@ -170,8 +169,8 @@ final class BenchCommand extends CliCommand {
 
     private int measure(BenchOutput output, AittaTable table) throws InterruptedException {
         BenchPlan plan = output.plan();
-        boolean shown = progress || io().terminal();
-        Consumer<BenchReport.Second> live = shown ? output::second : second -> {};
+        Consumer<BenchReport.Second> live =
+                progress.isEnabled() ? second -> progress().println(output.line(second)) : second -> {};
         var bench = new Bench(BenchStore.of(table), plan, live);
         try (var interrupts = InterruptHandler.onCtrlC(bench::stop)) {
             if ((load == null ? plan.workload().isReading() : load) && !bench.load()) {

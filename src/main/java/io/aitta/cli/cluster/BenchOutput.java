@@ -9,23 +9,21 @@ import io.aitta.cli.tools.bench.BenchReport.Latencies;
 import io.aitta.cli.tools.bench.BenchReport.Phase;
 import io.aitta.cli.tools.bench.BenchReport.Second;
 import io.aitta.cli.tools.bench.Workload.Kind;
-import java.io.PrintStream;
 import java.util.Locale;
 import java.util.Map;
 
 /**
- * Prints the progress and the result of a benchmark.
+ * Formats the progress and the result of a benchmark.
  *
  * @param transport the name of the transport on the command line
- * @param err the stream for progress
  */
-record BenchOutput(BenchPlan plan, String table, String transport, PrintStream err) {
+record BenchOutput(BenchPlan plan, String table, String transport) {
     /** Returns whether an error of {@link BenchReport#errors} means that data was wrong or lost. */
     static boolean isWrongData(String error) {
         return error.endsWith(" WRONG_VALUE") || error.endsWith(" LOST");
     }
 
-    void second(Second second) {
+    String line(Second second) {
         String what =
                 switch (second.phase()) {
                     case LOAD -> "load   ";
@@ -42,7 +40,7 @@ record BenchOutput(BenchPlan plan, String table, String transport, PrintStream e
         } else {
             line.append(text(" of %,d", plan.keys()));
         }
-        err.println(line);
+        return line.toString();
     }
 
     String text(BenchReport report) {

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.TextTable;
@@ -23,8 +24,8 @@ import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.proto.v1.Table;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Checks whether the whole cluster is healthy. */
@@ -57,10 +58,11 @@ import picocli.CommandLine.Option;
             "  aitta -o json check | jq -r '.findings[].message'"
         })
 final class CheckCommand extends CliCommand {
-    private static final long PROGRESS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
-
     @Option(names = "--deep", description = "Also compare the data of all replicas.")
     private boolean deep;
+
+    @Mixin
+    private ProgressMixin progress;
 
     @Override
     public Integer call() {
@@ -71,6 +73,7 @@ final class CheckCommand extends CliCommand {
                         .anyMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_MINORITY));
         if (!json()) {
             printText(text(check));
+            io().out().flush();
         }
         List<Compared> compared = deep ? compareAll() : List.of();
         if (json()) {
@@ -104,14 +107,10 @@ final class CheckCommand extends CliCommand {
         }
         int all = tables.stream().mapToInt(Table::getPartitions).sum();
         var compared = new ArrayList<Compared>(all);
-        long toldAt = System.nanoTime();
         for (Table table : tables) {
             for (int partition = 0; partition < table.getPartitions(); partition++) {
                 compared.add(new Compared(table.getName(), partition, compare(table.getName(), partition)));
-                if (System.nanoTime() - toldAt > PROGRESS_INTERVAL_NANOS) {
-                    toldAt = System.nanoTime();
-                    complain("compared " + compared.size() + " of " + all + " partitions");
-                }
+                progress.update(compared.size(), all, () -> compared.size() + " of " + all + " partitions compared");
             }
         }
         return compared;

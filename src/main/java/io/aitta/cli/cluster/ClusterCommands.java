@@ -1,38 +1,46 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.text.Json;
+import java.util.List;
 import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 
-/** The list of the commands for administration, in the order of the help. */
-@Command(
-        subcommands = {
-            BackupCommand.class,
-            RestoreCommand.class,
-            BenchCommand.class,
+/** The lists of the commands for administration, in the order of the help. */
+public final class ClusterCommands {
+    public static final List<Class<?>> BACKUPS = List.of(BackupCommand.class, RestoreCommand.class);
+
+    public static final List<Class<?>> ADMINISTRATION = List.of(
             TableCommand.class,
-            TopologyCommands.TopologyCommand.class,
             NodeCommand.class,
+            JoinCommand.class,
             PartitionCommand.class,
+            TopologyCommands.TopologyCommand.class,
+            TopologyCommands.QueryCommand.class,
+            MetaCommand.class,
+            TokenCommand.class);
+
+    public static final List<Class<?>> PLACEMENT = List.of(
             RebalanceCommand.class,
             MoveCommands.MigrateCommand.class,
             MigrationsCommand.class,
             MoveCommands.TransferPrimaryCommand.class,
             MoveCommands.AddReplicaCommand.class,
-            MoveCommands.RemoveReplicaCommand.class,
-            JoinCommand.class,
-            DrainCommands.LeaveCommand.class,
-            MoveCommands.MoveCommand.class,
-            TopologyCommands.QueryCommand.class,
-            MetaCommand.class,
+            MoveCommands.RemoveReplicaCommand.class);
+
+    public static final List<Class<?>> DIAGNOSTICS = List.of(
             InfoCommand.class,
-            SlowLogCommand.class,
-            WaitHealthyCommand.class,
             CheckCommand.class,
-            InspectCommand.class,
-            TokenCommand.class
-        })
-public final class ClusterCommands {
+            WaitHealthyCommand.class,
+            SlowLogCommand.class,
+            BenchCommand.class,
+            InspectCommand.class);
+
+    // The commands that have aliases.
+    public static final Class<?> MIGRATE = MoveCommands.MigrateCommand.class;
+    public static final Class<?> NODE_REMOVE = NodeRemoveCommand.class;
+
+    private ClusterCommands() {}
+
     @Command(
             name = "use",
             description = {
@@ -42,16 +50,17 @@ public final class ClusterCommands {
             footerHeading = "JSON: {\"table\"}",
             footer = {"  use orders", "  use default"})
     public static final class UseCommand extends AdminCliCommand.OfTable {
-        private final Consumer<String> chosen;
+        private Consumer<String> listener;
 
-        public UseCommand(Consumer<String> chosen) {
-            this.chosen = chosen;
+        /** Sets the listener that gets the name of the table. */
+        public void onUse(Consumer<String> listener) {
+            this.listener = listener;
         }
 
         @Override
         int execute() {
             describeTable(table);
-            chosen.accept(table);
+            listener.accept(table);
             return respond("table " + table, () -> Json.object().put("table", table));
         }
     }

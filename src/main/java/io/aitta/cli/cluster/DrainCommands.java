@@ -1,12 +1,12 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandException;
+import io.aitta.cli.command.Polling;
+import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.command.Values;
-import io.aitta.cli.text.Json;
-import io.aitta.proto.v1.DescribeNodeRequest;
+import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.Node;
-import io.aitta.proto.v1.RemoveNodeRequest;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -26,8 +26,7 @@ final class DrainCommands {
             throw CommandException.badInput(
                     "node " + Values.quoted(node) + " cannot replace itself; name another node");
         }
-        var request = DrainNodeRequest.newBuilder().setNode(node).setReplacement(replacement.orElse(""));
-        var response = command.admin().drainNode(request.build());
+        ChangeResponse response = start(command, node, replacement.orElse(""));
         if (wait) {
             awaitEmpty(command, node, response.getEpoch(), waiting.within());
         }
@@ -35,38 +34,44 @@ final class DrainCommands {
         return command.changed("node " + node + (wait ? " is empty" : " is being drained" + target), response);
     }
 
+    /** @param replacement empty: all other nodes */
+    static ChangeResponse start(AdminCliCommand command, String node, String replacement) {
+        var request = DrainNodeRequest.newBuilder().setNode(node).setReplacement(replacement);
+        return command.admin().drainNode(request.build());
+    }
+
     /**
      * Waits until a node that is being drained has no replicas left, and shows the progress.
      *
      * @param epoch the epoch in which the drain began; a node with an older topology does not know of it yet
      */
-    private static void awaitEmpty(AdminCliCommand command, String node, long epoch, Optional<Duration> within) {
-        var progress = command.progress();
-        command.await(within, () -> missing(command, node, epoch, progress));
+    static void awaitEmpty(AdminCliCommand command, String node, long epoch, Optional<Duration> within) {
+        var progress = new MovesProgress(command.progress());
+        Polling.await(within, () -> poll(command, node, epoch, progress));
     }
 
-    private static Optional<String> missing(AdminCliCommand command, String node, long epoch, MovesProgress progress) {
-        var response = command.admin()
-                .describeNode(DescribeNodeRequest.newBuilder().setNode(node).build());
+    private static Status<Node> poll(AdminCliCommand command, String node, long epoch, MovesProgress progress) {
+        var response = command.describeNode(node);
         if (response.getEpoch() < epoch) {
-            return Optional.of("the node that responded does not know of this change yet");
+            return Status.pending(AdminCliCommand.STALE_RESPONSE);
         }
         Node now = response.getNode();
         if (!now.getDraining()) {
             throw CommandException.rejected("node " + node + " is no longer being drained: the drain was cancelled");
         }
         int left = now.getPrimaries() + now.getSecondaries() + now.getLearners();
-        var moves = command.migrations("", true).toBuilder();
+        var moves = command.migrations("", true);
         String stranded =
                 response.getStrandedList().stream().map(why -> "; " + why).collect(Collectors.joining())
-                        + MovesReport.spaceShortages(moves.build());
-        var ofNode = moves.getMigrationsList().stream()
-                .filter(migration -> migration.getFrom().equals(node))
-                .toList();
+                        + MovesReport.spaceShortages(moves);
         progress.update(
                 "node " + node + ": " + left + " replicas left" + stranded,
-                moves.clearMigrations().addAllMigrations(ofNode).build());
-        return left == 0 ? Optional.empty() : Optional.of(left + " replicas of node " + node + " are left" + stranded);
+                moves.getMigrationsList().stream()
+                        .filter(migration -> migration.getFrom().equals(node))
+                        .toList());
+        return left == 0
+                ? Status.done(now)
+                : Status.pending(left + " replicas of node " + node + " are left" + stranded);
     }
 
     @Command(
@@ -125,37 +130,6 @@ final class DrainCommands {
         @Override
         int execute() {
             return drain(this, old, Optional.of(replacement), waiting);
-        }
-    }
-
-    @Command(
-            name = "leave",
-            description = {
-                "Drains a node, waits, and removes it from the cluster.",
-                "This is the same as 'aitta node drain NODE --wait' and then 'aitta node remove NODE'. Stop "
-                        + "the process of the node afterwards. If the command is interrupted, the drain goes on: run "
-                        + "it again, or cancel the drain with 'aitta node undrain'."
-            },
-            footerHeading = "JSON: {\"epoch\"}",
-            footer = {"  aitta leave n2", "  aitta leave n2 --within 1h"})
-    static final class LeaveCommand extends AdminCliCommand.OfNode {
-        @Option(
-                names = "--within",
-                paramLabel = "TIME",
-                description =
-                        "The longest time to wait for the drain (default: no limit). After it, the exit code is 1 "
-                                + "and the drain goes on.")
-        private Duration within;
-
-        @Override
-        int execute() {
-            var drained = admin().drainNode(
-                            DrainNodeRequest.newBuilder().setNode(node).build());
-            awaitEmpty(this, node, drained.getEpoch(), Optional.ofNullable(within));
-            var response = admin().removeNode(
-                            RemoveNodeRequest.newBuilder().setNode(node).build());
-            return respond(
-                    "node " + node + " has left, epoch " + response.getEpoch(), () -> Json.of(response, "epoch"));
         }
     }
 }

@@ -5,7 +5,6 @@ import static io.aitta.cli.text.Json.word;
 import io.aitta.cli.command.FollowMixin;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
-import io.aitta.cli.text.Json;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
@@ -51,14 +50,16 @@ final class InfoCommand extends AdminCliCommand {
 
     @Override
     int execute() {
-        String table = namedTable().orElse("");
-        return follow.print(this, () -> {
-            var request = GetInfoRequest.newBuilder().setTable(table).setNode(node == null ? "" : node);
-            var info = MajorityReport.fetch(
-                    this, admin -> admin.getInfo(request.build()), report -> !report.getMinorityWarning()
-                            .isEmpty());
-            return shown(() -> text(info), () -> Json.of(info));
-        });
+        var request = GetInfoRequest.newBuilder()
+                .setTable(namedTable().orElse(""))
+                .setNode(node == null ? "" : node)
+                .build();
+        return follow.print(this, () -> fetch(request), InfoCommand::text);
+    }
+
+    private GetInfoResponse fetch(GetInfoRequest request) {
+        return MajorityReport.fetch(
+                this, admin -> admin.getInfo(request), info -> !info.getMinorityWarning().isEmpty());
     }
 
     private static String text(GetInfoResponse info) {

@@ -27,7 +27,7 @@ final class MetaCommand extends CommandGroup {
     static final class ListCommand extends AdminCliCommand {
         @Override
         int execute() {
-            return PartitionCommand.describe(this, describePartition(TABLE, PARTITION));
+            return print(describePartition(TABLE, PARTITION), PartitionCommand::text);
         }
     }
 

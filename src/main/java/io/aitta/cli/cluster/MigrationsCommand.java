@@ -4,7 +4,8 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.FollowMixin;
 import io.aitta.cli.command.Polling;
-import io.aitta.cli.text.Json;
+import io.aitta.cli.command.Polling.Status;
+import io.aitta.cli.text.ProgressDisplay;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -52,32 +53,29 @@ final class MigrationsCommand extends AdminCliCommand {
             throw CommandException.badInput("--until-done goes with --follow");
         }
         String table = namedTable().orElse("");
-        if (follow.isGiven()) {
-            var progress = new MovesProgress(io().out(), io().terminal());
-            Polling.until(Optional.empty(), () -> missing(table, progress));
-            return ExitStatus.DONE;
+        if (!follow.isGiven()) {
+            return print(migrations(table, all), MigrationsCommand::text);
         }
-        var response = migrations(table, all);
-        return print(() -> text(response), () -> Json.of(response));
+        ProgressDisplay display = FollowMixin.display(this);
+        var progress = new MovesProgress(display);
+        Polling.poll(Optional.empty(), Polling.INTERVAL, () -> {
+            var response = migrations(table, !json() || all);
+            String summary = MovesReport.summary(response);
+            if (json()) {
+                display.show(format(response, MigrationsCommand::text));
+            } else {
+                progress.update(summary, response.getMigrationsList());
+            }
+            return untilDone && MovesReport.isQuiet(response) ? Status.done(response) : Status.pending(summary);
+        });
+        return ExitStatus.DONE;
     }
 
     private static String text(ListMigrationsResponse response) {
-        var ended = MovesReport.ended(response);
-        var inProgress = MovesReport.inProgress(response);
+        var ended = MovesReport.ended(response.getMigrationsList());
+        var inProgress = MovesReport.inProgress(response.getMigrationsList());
         return (ended.isEmpty() ? "" : MovesReport.results(ended) + "\n")
                 + (inProgress.isEmpty() ? "" : MovesReport.progress(inProgress))
                 + MovesReport.summary(response) + "\n";
-    }
-
-    private Optional<String> missing(String table, MovesProgress progress) {
-        var response = migrations(table, !json() || all);
-        if (!json()) {
-            progress.update(MovesReport.summary(response), response);
-        } else {
-            follow.show(this, Json.of(response) + "\n");
-        }
-        return untilDone && MovesReport.isQuiet(response)
-                ? Optional.empty()
-                : Optional.of(MovesReport.summary(response));
     }
 }

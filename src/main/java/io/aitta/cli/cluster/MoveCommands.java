@@ -3,6 +3,8 @@ package io.aitta.cli.cluster;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.Polling;
+import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
 import io.aitta.proto.v1.AddReplicaRequest;
@@ -13,7 +15,7 @@ import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
-import java.util.Optional;
+import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -32,9 +34,6 @@ final class MoveCommands {
         @Mixin
         private WaitMixin waiting;
 
-        /** The migration in its final state; null until it has ended. */
-        private Migration over;
-
         abstract MigrateResponse begin();
 
         @Override
@@ -43,19 +42,18 @@ final class MoveCommands {
             epoch.expected();
             MigrateResponse response = begin();
             Migration move = response.getMigration();
-            if (wait) {
-                var progress = progress();
-                await(waiting.within(), () -> missing(move, response.getEpoch(), progress));
-                if (over.getPhase() != MigrationPhase.MIGRATION_PHASE_DONE) {
-                    throw CommandException.rejected(MovesReport.line(over));
-                }
+            if (!wait) {
+                String what = MovesReport.partition(move) + " " + MovesReport.move(move);
+                return respond("move " + move.getId() + " begun: " + what + ", epoch " + response.getEpoch(), response);
             }
-            String what = MovesReport.partition(move) + " " + MovesReport.move(move);
+            var progress = new MovesProgress(progress());
+            Migration ended = Polling.await(waiting.within(), () -> poll(move, response.getEpoch(), progress));
+            if (ended.getPhase() != MigrationPhase.MIGRATION_PHASE_DONE) {
+                throw CommandException.rejected(MovesReport.line(ended));
+            }
             return respond(
-                    wait
-                            ? MovesReport.line(over)
-                            : "move " + move.getId() + " begun: " + what + ", epoch " + response.getEpoch(),
-                    response.toBuilder().setMigration(wait ? over : move).build());
+                    MovesReport.line(ended),
+                    response.toBuilder().setMigration(ended).build());
         }
 
         final MigrateResponse addReplica(String table, int partition, String node, boolean learner) {
@@ -77,10 +75,10 @@ final class MoveCommands {
             return admin().removeReplica(request.build());
         }
 
-        private Optional<String> missing(Migration move, long epoch, MovesProgress progress) {
+        private Status<Migration> poll(Migration move, long epoch, MovesProgress progress) {
             var moves = migrations(move.getTable(), true);
             if (moves.getEpoch() < epoch) {
-                return Optional.of("the node that responded does not know of this change yet");
+                return Status.pending(STALE_RESPONSE);
             }
             Migration now = moves.getMigrationsList().stream()
                     .filter(one -> one.getId() == move.getId())
@@ -91,13 +89,10 @@ final class MoveCommands {
                                     + "'aitta partition describe " + move.getTable() + " " + move.getPartition()
                                     + "' shows the present replicas"));
             if (MovesReport.isOver(now)) {
-                over = now;
-                return Optional.empty();
+                return Status.done(now);
             }
-            progress.update(
-                    "waiting for move " + move.getId(),
-                    moves.toBuilder().clearMigrations().addMigrations(now).build());
-            return Optional.of(MovesReport.line(now));
+            progress.update("waiting for move " + move.getId(), List.of(now));
+            return Status.pending(MovesReport.line(now));
         }
     }
 
@@ -108,45 +103,6 @@ final class MoveCommands {
 
         @Parameters(index = "1", paramLabel = "PARTITION", description = "The number of the partition, from 0.")
         int partition;
-    }
-
-    /** The base of {@code migrate} and {@code move}, which do the same. */
-    abstract static class Migrating extends OneMove {
-        // Optional for picocli, which would otherwise require them for 'migrate cancel' too.
-        @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
-        private String table;
-
-        @Parameters(
-                index = "1",
-                arity = "0..1",
-                paramLabel = "PARTITION",
-                description = "The number of the partition, from 0.")
-        private Integer partition;
-
-        @Parameters(index = "2", arity = "0..1", paramLabel = "FROM", description = "The node that loses the replica.")
-        private String from;
-
-        @Parameters(index = "3", arity = "0..1", paramLabel = "TO", description = "The node that gets the replica.")
-        private String to;
-
-        @Override
-        final MigrateResponse begin() {
-            if (to == null) {
-                String missing =
-                        table == null ? "TABLE" : partition == null ? "PARTITION" : from == null ? "FROM" : "TO";
-                throw new ParameterException(
-                        spec.commandLine(),
-                        "Missing " + missing + "; the arguments are TABLE PARTITION FROM TO; see '"
-                                + spec.qualifiedName() + " --help'");
-            }
-            var request = MigrateRequest.newBuilder()
-                    .setTable(table)
-                    .setPartition(Numbers.partition(partition))
-                    .setFrom(from)
-                    .setTo(to);
-            epoch.expected().ifPresent(request::setExpectedEpoch);
-            return admin().migrate(request.build());
-        }
     }
 
     @Command(
@@ -171,7 +127,43 @@ final class MoveCommands {
                 "  aitta migrate cancel 17"
             },
             subcommands = MigrateCommand.CancelCommand.class)
-    static final class MigrateCommand extends Migrating {
+    static final class MigrateCommand extends OneMove {
+        // Optional for picocli, which would otherwise require them for 'migrate cancel' too.
+        @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
+        private String table;
+
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "PARTITION",
+                description = "The number of the partition, from 0.")
+        private Integer partition;
+
+        @Parameters(index = "2", arity = "0..1", paramLabel = "FROM", description = "The node that loses the replica.")
+        private String from;
+
+        @Parameters(index = "3", arity = "0..1", paramLabel = "TO", description = "The node that gets the replica.")
+        private String to;
+
+        @Override
+        MigrateResponse begin() {
+            if (to == null) {
+                String missing =
+                        table == null ? "TABLE" : partition == null ? "PARTITION" : from == null ? "FROM" : "TO";
+                throw new ParameterException(
+                        spec.commandLine(),
+                        "Missing " + missing + "; the arguments are TABLE PARTITION FROM TO; see '"
+                                + spec.qualifiedName() + " --help'");
+            }
+            var request = MigrateRequest.newBuilder()
+                    .setTable(table)
+                    .setPartition(Numbers.partition(partition))
+                    .setFrom(from)
+                    .setTo(to);
+            epoch.expected().ifPresent(request::setExpectedEpoch);
+            return admin().migrate(request.build());
+        }
+
         @Command(
                 name = "cancel",
                 description = {
@@ -193,17 +185,6 @@ final class MoveCommands {
             }
         }
     }
-
-    @Command(
-            name = "move",
-            customSynopsis = "aitta move [--if-epoch=E] [--wait [--within=TIME]] TABLE PARTITION FROM TO",
-            description = {
-                "Moves a replica of a partition from one node to another.",
-                "This is the same as 'aitta migrate', whose help explains it."
-            },
-            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
-            footer = "  aitta move users 3 n1 n4 --wait")
-    static final class MoveCommand extends Migrating {}
 
     @Command(
             name = "add-replica",
@@ -279,7 +260,7 @@ final class MoveCommands {
             }
             print(() -> "", () -> Json.of(response));
             throw CommandException.notFound("not done within " + Durations.shown(common().timeout())
-                    + ", but it goes on; 'aitta partition describe " + table + " " + partition
+                    + ", but the transfer continues; 'aitta partition describe " + table + " " + partition
                     + "' shows its progress");
         }
     }

@@ -5,7 +5,7 @@ import static io.aitta.cli.text.Json.word;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
-import io.aitta.cli.text.ProgressLines;
+import io.aitta.cli.text.ProgressDisplay;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
@@ -34,22 +34,22 @@ final class MovesReport {
         };
     }
 
-    static List<Migration> inProgress(ListMigrationsResponse response) {
-        return response.getMigrationsList().stream().filter(m -> !isOver(m)).toList();
+    static List<Migration> inProgress(List<Migration> migrations) {
+        return migrations.stream().filter(m -> !isOver(m)).toList();
     }
 
-    static List<Migration> ended(ListMigrationsResponse response) {
-        return response.getMigrationsList().stream().filter(MovesReport::isOver).toList();
+    static List<Migration> ended(List<Migration> migrations) {
+        return migrations.stream().filter(MovesReport::isOver).toList();
     }
 
     /** Returns whether no migration is running or waiting. False if the orchestrator did not respond. */
     static boolean isQuiet(ListMigrationsResponse response) {
-        return inProgress(response).isEmpty() && response.hasPlanned() && response.getPlanned() == 0;
+        return inProgress(response.getMigrationsList()).isEmpty() && response.hasPlanned() && response.getPlanned() == 0;
     }
 
     /** Returns the number of migrations, in one line. */
     static String summary(ListMigrationsResponse response) {
-        int inProgress = inProgress(response).size();
+        int inProgress = inProgress(response.getMigrationsList()).size();
         return (inProgress == 0 ? "nothing is being moved" : Values.counted(inProgress, "move") + " in progress")
                 + (response.getPlanned() > 0 ? ", " + response.getPlanned() + " more planned" : "")
                 + (response.hasPlanned() ? "" : ", and planned moves are unknown")
@@ -140,7 +140,7 @@ final class MovesReport {
     }
 
     private static String bar(Migration migration) {
-        return ProgressLines.bar(migration.getPercent(), BAR);
+        return ProgressDisplay.bar(migration.getPercent(), BAR);
     }
 
     private static String copied(Migration migration) {

@@ -4,10 +4,9 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.text.Json;
-import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
 import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.SetNodeWeightRequest;
@@ -61,16 +60,19 @@ final class NodeCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return follow.print(this, () -> {
-                var response = MajorityReport.fetch(
-                        this,
-                        admin -> admin.listNodes(ListNodesRequest.getDefaultInstance()),
-                        report -> !report.getMinorityWarning().isEmpty());
-                return shown(
-                        () -> MajorityReport.paragraph(response.getMinorityWarning())
-                                + TopologyReport.nodes(response.getNodesList()),
-                        () -> Json.of(response));
-            });
+            return follow.print(this, this::fetch, ListCommand::text);
+        }
+
+        private ListNodesResponse fetch() {
+            return MajorityReport.fetch(
+                    this,
+                    admin -> admin.listNodes(ListNodesRequest.getDefaultInstance()),
+                    response -> !response.getMinorityWarning().isEmpty());
+        }
+
+        private static String text(ListNodesResponse response) {
+            return MajorityReport.paragraph(response.getMinorityWarning())
+                    + TopologyReport.nodes(response.getNodesList());
         }
     }
 
@@ -91,18 +93,16 @@ final class NodeCommand extends CommandGroup {
     static final class DescribeCommand extends AdminCliCommand.OfNode {
         @Override
         int execute() {
-            DescribeNodeResponse response = admin().describeNode(
-                            DescribeNodeRequest.newBuilder().setNode(node).build());
+            return print(describeNode(node), this::text);
+        }
+
+        private String text(DescribeNodeResponse response) {
             List<Partition> partitions = response.getPartitionsList();
             List<Migration> moves = response.getMigrationsList();
-            return print(
-                    () -> TopologyReport.node(response.getNode())
-                            + response.getStrandedList().stream()
-                                    .map(why -> why + "\n")
-                                    .collect(Collectors.joining())
-                            + (partitions.isEmpty() ? "" : "\n" + TopologyReport.held(node, partitions))
-                            + (moves.isEmpty() ? "" : "\n" + MovesReport.progress(moves)),
-                    () -> Json.of(response));
+            return TopologyReport.node(response.getNode())
+                    + response.getStrandedList().stream().map(why -> why + "\n").collect(Collectors.joining())
+                    + (partitions.isEmpty() ? "" : "\n" + TopologyReport.held(node, partitions))
+                    + (moves.isEmpty() ? "" : "\n" + MovesReport.progress(moves));
         }
     }
 

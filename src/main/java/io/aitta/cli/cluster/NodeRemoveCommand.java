@@ -6,7 +6,9 @@ import io.aitta.cli.text.Json;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -16,8 +18,10 @@ import picocli.CommandLine.Option;
         name = "remove",
         description = {
             "Removes a node from the cluster for good.",
-            "A node that has replicas is rejected with NODE_NOT_EMPTY: drain it first. If the node is "
-                    + "lost for good, use --force: its replicas are replaced with copies of the others. The "
+            "A node that has replicas is rejected with NODE_NOT_EMPTY. --drain first moves them to other nodes, "
+                    + "like 'aitta node drain NODE --wait'. If the command is interrupted, the drain continues: run "
+                    + "it again, or cancel the drain with 'aitta node undrain'. Stop the node's process afterwards.",
+            "If the node is lost for good, use --force: its replicas are rebuilt from the others. The "
                     + "command first shows which data would be lost or without a majority, and asks for a "
                     + "confirmation. A removed node cannot come back with its old data directory."
         },
@@ -27,12 +31,22 @@ import picocli.CommandLine.Option;
                "lost":[{"table","partition"}]}; done is false with --dry-run
         """,
         footer = {
-            "  aitta node drain n2 --wait && aitta node remove n2",
+            "  aitta node remove n2 --drain --within 1h",
             "  aitta node remove n2 --force --dry-run",
             "  aitta node remove n2 --force --yes"
         })
 final class NodeRemoveCommand extends AdminCliCommand.OfNode {
     private static final int MAX_NAMED = 20;
+
+    @Option(names = "--drain", description = "Drain the node first, and wait until it is empty.")
+    private boolean drain;
+
+    @Option(
+            names = "--within",
+            paramLabel = "TIME",
+            description = "With --drain: the longest time to wait (default: no limit). After it, the exit code is 1 "
+                    + "and the drain continues.")
+    private Duration within;
 
     @Option(names = "--force", description = "The node is down and lost for good, with its data.")
     private boolean force;
@@ -47,6 +61,16 @@ final class NodeRemoveCommand extends AdminCliCommand.OfNode {
     int execute() {
         if (yes && !force) {
             throw CommandException.badInput("--yes goes with --force; without it nothing is asked");
+        }
+        if (within != null && !drain) {
+            throw CommandException.badInput("--within goes with --drain");
+        }
+        if (drain && (force || dryRun)) {
+            throw CommandException.badInput("a drain does not go with " + (force ? "--force" : "--dry-run"));
+        }
+        if (drain) {
+            long epoch = DrainCommands.start(this, node, "").getEpoch();
+            DrainCommands.awaitEmpty(this, node, epoch, Optional.ofNullable(within));
         }
         if (dryRun) {
             var plan = remove(force, true);

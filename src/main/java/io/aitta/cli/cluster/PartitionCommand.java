@@ -1,12 +1,10 @@
 package io.aitta.cli.cluster;
 
-import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Values;
-import io.aitta.cli.text.Json;
 import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
@@ -73,16 +71,13 @@ final class PartitionCommand extends CommandGroup {
                         + " or as --table " + Values.quoted(option.get()));
             }
             String table = name == null ? option.orElse("") : name;
-            return follow.print(this, () -> list(table));
+            var request = ListPartitionsRequest.newBuilder().setTable(table).setLive(live);
+            return follow.print(this, () -> admin().listPartitions(request.build()), this::text);
         }
 
-        private String list(String table) {
-            var request = ListPartitionsRequest.newBuilder().setTable(table).setLive(live);
-            ListPartitionsResponse response = admin().listPartitions(request.build());
+        private String text(ListPartitionsResponse response) {
             List<Partition> partitions = response.getPartitionsList();
-            return shown(
-                    () -> live ? TopologyReport.livePartitions(partitions) : TopologyReport.partitions(partitions),
-                    () -> Json.of(response));
+            return live ? TopologyReport.livePartitions(partitions) : TopologyReport.partitions(partitions);
         }
     }
 
@@ -104,12 +99,8 @@ final class PartitionCommand extends CommandGroup {
     static final class DescribeCommand extends AdminCliCommand.OfPartition {
         @Override
         int execute() {
-            return describe(this, describePartition(table, partition));
+            return print(describePartition(table, partition), PartitionCommand::text);
         }
-    }
-
-    static int describe(CliCommand command, DescribePartitionResponse response) {
-        return command.print(() -> text(response), () -> Json.of(response));
     }
 
     static String text(DescribePartitionResponse response) {

@@ -2,11 +2,12 @@ package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.Polling;
+import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Json;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
-import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -53,8 +54,8 @@ final class RebalanceCommand extends AdminCliCommand {
             io().out().flush();
         }
         if (wait) {
-            var progress = progress();
-            await(waiting.within(), () -> missing(plan, table, progress));
+            var progress = new MovesProgress(progress());
+            Polling.await(waiting.within(), () -> poll(plan, table, progress));
         }
         if (json()) {
             printJson(Json.of(plan).put("done", wait));
@@ -70,16 +71,18 @@ final class RebalanceCommand extends AdminCliCommand {
         return what + transfers + ", epoch " + plan.getEpoch() + (dryRun ? "; nothing was done" : "");
     }
 
-    /** Returns what is left to do; empty if nothing is being moved and another rebalance would move nothing. */
-    private Optional<String> missing(RebalanceResponse started, String table, MovesProgress progress) {
+    /** The rebalance is done when nothing is being moved and another one would move nothing. */
+    private Status<RebalanceResponse> poll(RebalanceResponse started, String table, MovesProgress progress) {
         var moves = migrations(table, true);
-        progress.update(MovesReport.summary(moves), moves);
+        progress.update(MovesReport.summary(moves), moves.getMigrationsList());
         if (moves.getEpoch() < started.getEpoch() || !MovesReport.isQuiet(moves)) {
-            return Optional.of(MovesReport.summary(moves));
+            return Status.pending(MovesReport.summary(moves));
         }
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(true);
-        int more = admin().rebalance(request.build()).getMovesCount();
-        return more == 0 ? Optional.empty() : Optional.of(more + " moves have not begun");
+        RebalanceResponse rest = admin().rebalance(request.build());
+        return rest.getMovesCount() == 0
+                ? Status.done(rest)
+                : Status.pending(rest.getMovesCount() + " moves have not begun");
     }
 
     @Command(

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.command.TransferProgress;
+import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
@@ -71,7 +71,7 @@ final class RestoreCommand extends AdminCliCommand {
     private boolean overwrite;
 
     @Mixin
-    private TransferProgress.ProgressMixin progress;
+    private ProgressMixin progress;
 
     @Override
     int execute() {
@@ -89,18 +89,16 @@ final class RestoreCommand extends AdminCliCommand {
                 until == null || isNumber ? OptionalLong.empty() : OptionalLong.of(millis(until)),
                 partitions == null ? OptionalInt.empty() : OptionalInt.of(partitions),
                 overwrite);
-        var shown = progress.begin(io());
         var restore = new Restore(
                 new BackupDirectory(directory),
                 new RestoreTarget.ClientTarget(client(), common().timeout()),
                 options,
-                now -> shown.update(now.rows(), now.bytes(), now.partitionsDone(), now.partitions()));
-        long begun = System.nanoTime();
-        try (shown;
-                var interrupts = InterruptHandler.onCtrlC(restore::stop)) {
+                now -> progress.update(now.rows(), now.bytes(), now.partitionsDone(), now.partitions()));
+        progress.start();
+        try (var interrupts = InterruptHandler.onCtrlC(restore::stop)) {
             var result = restore.run();
-            shown.end(result.rows(), result.bytes());
-            return report(result, Duration.ofNanos(System.nanoTime() - begun));
+            progress.finish(result.rows(), result.bytes());
+            return report(result, progress.elapsed());
         } catch (BackupException | IOException e) {
             throw BackupCommand.failed(e);
         }

@@ -9,7 +9,6 @@ import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
-import io.aitta.cli.text.Json;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
@@ -154,10 +153,10 @@ final class TableCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return follow.print(this, () -> {
-                var response = admin().listTables(ListTablesRequest.getDefaultInstance());
-                return shown(() -> TopologyReport.tables(response.getTablesList()), () -> Json.of(response));
-            });
+            return follow.print(
+                    this,
+                    () -> admin().listTables(ListTablesRequest.getDefaultInstance()),
+                    response -> TopologyReport.tables(response.getTablesList()));
         }
     }
 
@@ -170,11 +169,10 @@ final class TableCommand extends CommandGroup {
     static final class DescribeCommand extends AdminCliCommand.OfTable {
         @Override
         int execute() {
-            var response = describeTable(table);
             return print(
-                    () -> TopologyReport.tables(List.of(response.getTable())) + "\n"
-                            + TopologyReport.partitions(response.getPartitionsList()),
-                    () -> Json.of(response));
+                    describeTable(table),
+                    response -> TopologyReport.tables(List.of(response.getTable())) + "\n"
+                            + TopologyReport.partitions(response.getPartitionsList()));
         }
     }
 

@@ -1,10 +1,10 @@
 package io.aitta.cli.cluster;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Polling;
+import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
 import io.aitta.client.AittaClient;
@@ -65,6 +65,9 @@ final class WaitHealthyCommand extends CliCommand {
     /** The result of one check. */
     private record Report(long epoch, int partitions, List<String> problems, boolean isFromMinority) {}
 
+    /** The JSON output. */
+    private record Verdict(boolean healthy, long epoch, int partitions, List<String> problems) {}
+
     private Report last = new Report(0, 0, List.of(), false);
     /** What the last check that was not cut short has found; empty before the first one. */
     private String found = "";
@@ -73,28 +76,22 @@ final class WaitHealthyCommand extends CliCommand {
     public Integer call() {
         Duration within = namedTimeout().orElse(DEFAULT_LIMIT);
         long beginNanos = System.nanoTime();
-        var result = Polling.until(Optional.of(within), () -> missing(() -> callTimeout(within, beginNanos)));
-        boolean healthy = result.end() == Polling.End.DONE;
+        var result = Polling.poll(
+                Optional.of(within), Polling.INTERVAL, () -> poll(() -> callTimeout(within, beginNanos)));
+        boolean healthy = result.last().isDone();
+        String pending = result.last().pending();
         // Without a problem in the last report, no node has responded.
-        List<String> problems = last.problems().isEmpty() && !healthy ? List.of(result.missing()) : last.problems();
+        List<String> problems = last.problems().isEmpty() && !healthy ? List.of(pending) : last.problems();
         print(
                 () -> healthy ? "healthy: " + last.partitions() + " partitions, epoch " + last.epoch() + "\n" : "",
-                () -> {
-                    ObjectNode json = Json.object()
-                            .put("healthy", healthy)
-                            .put("epoch", last.epoch())
-                            .put("partitions", last.partitions());
-                    problems.forEach(json.putArray("problems")::add);
-                    return json;
-                });
+                () -> Json.of(new Verdict(healthy, last.epoch(), last.partitions(), problems)));
         if (healthy) {
             return ExitStatus.DONE;
         }
-        if (result.end() == Polling.End.INTERRUPTED) {
+        if (result.interrupted()) {
             return ExitStatus.INTERRUPTED;
         }
-        complain("not healthy within " + Durations.shown(within) + ": " + result.missing());
-        return ExitStatus.NOT_FOUND;
+        throw CommandException.notFound("not healthy within " + Durations.shown(within) + ": " + pending);
     }
 
     /** The client's default deadline, but no longer than what is left of the whole wait. */
@@ -103,29 +100,29 @@ final class WaitHealthyCommand extends CliCommand {
         return left.isNegative() ? Duration.ZERO : Collections.min(List.of(left, AittaClient.DEFAULT_DEADLINE));
     }
 
-    private Optional<String> missing(Supplier<Duration> timeout) {
+    private Status<Report> poll(Supplier<Duration> timeout) {
         if (timeout.get().isZero() && !found.isEmpty()) {
-            return Optional.of(found);
+            return Status.pending(found);
         }
         try {
             last = MajorityReport.fetch(this, timeout, WaitHealthyCommand::check, Report::isFromMinority);
         } catch (AittaException e) {
             if (e instanceof OutcomeUnknown && !Thread.currentThread().isInterrupted()
                     || e.reason().equals("DEADLINE_EXCEEDED")) {
-                return Optional.of(found.isEmpty() ? "no node has responded" : found);
+                return Status.pending(found.isEmpty() ? "no node has responded" : found);
             }
             found = CommandException.describe(e);
             throw e;
         }
         if (last.problems().isEmpty()) {
-            return Optional.empty();
+            return Status.done(last);
         }
         String summary = summary(last.problems());
         if (!summary.equals(found) && !json()) {
             complain("waiting: " + summary);
         }
         found = summary;
-        return Optional.of(summary);
+        return Status.pending(summary);
     }
 
     private static Report check(Supplier<AdminGrpc.AdminBlockingStub> admin) {

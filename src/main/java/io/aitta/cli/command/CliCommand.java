@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.ProgressDisplay;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
@@ -28,12 +30,14 @@ public abstract class CliCommand implements Callable<Integer> {
     private Defaults defaults;
     private Clients clients;
     private boolean prompt;
+    private ProgressDisplay progress;
 
     public final void attach(IoStreams io, Defaults defaults, Clients clients, boolean prompt) {
         this.io = io;
         this.defaults = defaults;
         this.clients = clients;
         this.prompt = prompt;
+        this.progress = new ProgressDisplay(io.err(), io.terminal());
     }
 
     public final boolean json() {
@@ -76,6 +80,11 @@ public abstract class CliCommand implements Callable<Integer> {
         return io;
     }
 
+    /** Returns the display for progress. It is on stderr, because stdout is for the result. */
+    public final ProgressDisplay progress() {
+        return progress;
+    }
+
     /** Returns standard input, to read data from it. Fails if the prompt reads commands from it. */
     public final InputStream stdin() {
         if (prompt) {
@@ -91,20 +100,26 @@ public abstract class CliCommand implements Callable<Integer> {
 
     /** Prints a response of the cluster as one line of text or as JSON. Returns the exit status of success. */
     public final int respond(String text, Message response) {
-        return respond(text, () -> Json.of(response));
+        return print(response, unused -> text + "\n");
+    }
+
+    /** Like {@link #respond(String, Message)}, for text with its own newlines. */
+    public final <R extends Message> int print(R response, Function<R, String> text) {
+        printText(format(response, text));
+        return ExitStatus.DONE;
+    }
+
+    /** Returns a response of the cluster in the output format of this command line, with a newline at its end. */
+    public final <R extends Message> String format(R response, Function<R, String> text) {
+        return json() ? Json.of(response) + "\n" : text.apply(response);
     }
 
     /**
      * Like {@link #respond(String, Supplier)}, for text with its own newlines. Creates only the form that it prints.
      */
     public final int print(Supplier<String> text, Supplier<ObjectNode> json) {
-        printText(shown(text, json));
+        printText(json() ? json.get() + "\n" : text.get());
         return ExitStatus.DONE;
-    }
-
-    /** Returns the result in the output format of this command line: the text, or the JSON as one line. */
-    public final String shown(Supplier<String> text, Supplier<ObjectNode> json) {
-        return json() ? json.get() + "\n" : text.get();
     }
 
     /** Prints one line. Newlines in bytes are escaped; see {@link Values#onOneLine}. */
@@ -140,7 +155,7 @@ public abstract class CliCommand implements Callable<Integer> {
 
     /** Prints a warning or an error on stderr, in one line. The command continues. */
     public final void complain(String sentence) {
-        io.err().println(spec.qualifiedName() + ": " + sentence);
+        progress.println(spec.qualifiedName() + ": " + sentence);
     }
 
     /** Like {@link #complain(String)}. Returns the exit status for the failure. */

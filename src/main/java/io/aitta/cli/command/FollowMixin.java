@@ -1,14 +1,16 @@
 package io.aitta.cli.command;
 
-import io.aitta.cli.text.ProgressLines;
+import com.google.protobuf.Message;
+import io.aitta.cli.text.ProgressDisplay;
+import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import picocli.CommandLine.Option;
 
 /** The option to print a result again whenever it changes. On a terminal, it replaces the previous one. */
 public final class FollowMixin {
-    private static final long EVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final Duration INTERVAL = Duration.ofSeconds(1);
 
     @Option(
             names = "--follow",
@@ -16,43 +18,25 @@ public final class FollowMixin {
                     + "after a change.")
     private boolean follow;
 
-    private String shown = "";
-    private long refreshedNanos = System.nanoTime() - EVERY_NANOS;
-
     public boolean isGiven() {
         return follow;
     }
 
-    /** @param ask fetches the current result, as text or as one line of JSON */
-    public int print(CliCommand command, Supplier<String> ask) {
+    /** Prints a response of the cluster once or, with the option, until Ctrl-C. Returns the exit status. */
+    public <R extends Message> int print(CliCommand command, Supplier<R> request, Function<R, String> text) {
         if (!follow) {
-            command.printText(ask.get());
-            return ExitStatus.DONE;
+            return command.print(request.get(), text);
         }
-        Polling.until(Optional.empty(), () -> {
-            refresh(command, ask);
-            return Optional.of("");
+        ProgressDisplay display = display(command);
+        Polling.poll(Optional.empty(), INTERVAL, () -> {
+            display.show(command.format(request.get(), text));
+            return Polling.Status.pending("following");
         });
         return ExitStatus.DONE;
     }
 
-    /** Fetches and shows the result, at most once a second. */
-    public void refresh(CliCommand command, Supplier<String> ask) {
-        long now = System.nanoTime();
-        if (now - refreshedNanos >= EVERY_NANOS) {
-            show(command, ask.get());
-            refreshedNanos = now;
-        }
-    }
-
-    /** Prints the result if it has changed. */
-    public void show(CliCommand command, String text) {
-        if (text.equals(shown)) {
-            return;
-        }
-        boolean over = command.io().terminal() && !command.json();
-        command.printText(over ? ProgressLines.over(ProgressLines.lines(shown), text) : text);
-        command.io().out().flush();
-        shown = text;
+    /** Returns a display on stdout. JSON is never redrawn, because programs read it line by line. */
+    public static ProgressDisplay display(CliCommand command) {
+        return new ProgressDisplay(command.io().out(), command.io().terminal() && !command.json());
     }
 }

@@ -1,82 +1,105 @@
 package io.aitta.cli.command;
 
+import io.aitta.cli.text.Durations;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /**
- * Checks the cluster repeatedly until something is done. It keeps polling while the cluster is unreachable, and fails
- * after a minute without a response.
+ * The loop of all commands that wait for the cluster or follow it. It keeps polling while the cluster is unreachable,
+ * and fails after a minute without a response. Ctrl-C stops it.
  */
 public final class Polling {
-    private static final long EVERY_MILLIS = 300;
-    private static final long MAX_SILENCE_NANOS = TimeUnit.SECONDS.toNanos(60);
+    /** The pause between two polls, unless a caller needs another. */
+    public static final Duration INTERVAL = Duration.ofMillis(300);
 
-    public enum End {
-        DONE,
-        TOO_LATE,
-        /** Interrupted by Ctrl-C. */
-        INTERRUPTED
-    }
+    private static final Duration MAX_UNREACHABLE = Duration.ofMinutes(1);
 
-    /** @param missing what was still missing at the last check */
-    public record Result(End end, String missing) {}
+    /**
+     * What one poll has found.
+     *
+     * @param value the result; null while the work is not done
+     * @param pending what is left to do, in a few words
+     */
+    public record Status<T>(T value, String pending) {
+        public static <T> Status<T> done(T value) {
+            return new Status<>(value, "");
+        }
 
-    /** Checks the state of the cluster. */
-    public interface Check {
-        /** Returns what is still missing, in a few words; empty: it is done. */
-        Optional<String> missing();
-    }
+        public static <T> Status<T> pending(String what) {
+            return new Status<>(null, what);
+        }
 
-    private Polling() {}
-
-    /** @param within the time limit; empty: none */
-    public static Result until(Optional<Duration> within, Check check) {
-        var stop = new CountDownLatch(1);
-        try (var interrupts = InterruptHandler.onCtrlC(stop::countDown)) {
-            return until(within, check, stop);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt(); // the prompt checks this flag
-            return new Result(End.INTERRUPTED, "interrupted");
+        public boolean isDone() {
+            return value != null;
         }
     }
 
-    private static Result until(Optional<Duration> within, Check check, CountDownLatch stop)
+    /** The last status. If it is not done, the wait has timed out or Ctrl-C has interrupted it. */
+    public record Result<T>(Status<T> last, boolean interrupted) {}
+
+    private Polling() {}
+
+    /**
+     * Polls until the work is done, and returns its result.
+     *
+     * @param timeout empty: none
+     * @throws CommandException after the timeout or at Ctrl-C
+     */
+    public static <T> T await(Optional<Duration> timeout, Supplier<Status<T>> poll) {
+        Result<T> result = poll(timeout, INTERVAL, poll);
+        if (result.last().isDone()) {
+            return result.last().value();
+        }
+        String continues = ", but the work continues: " + result.last().pending();
+        throw result.interrupted()
+                ? new CommandException(ExitStatus.INTERRUPTED, "no longer waiting" + continues)
+                : CommandException.notFound("not done within " + Durations.shown(timeout.orElseThrow()) + continues);
+    }
+
+    /** Like {@link #await}, for callers to whom a timeout or Ctrl-C is not an error. */
+    public static <T> Result<T> poll(Optional<Duration> timeout, Duration interval, Supplier<Status<T>> poll) {
+        var stop = new CountDownLatch(1);
+        try (var interrupts = InterruptHandler.onCtrlC(stop::countDown)) {
+            return poll(timeout, interval, poll, stop);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the prompt checks this flag
+            return new Result<>(Status.pending("interrupted"), true);
+        }
+    }
+
+    private static <T> Result<T> poll(
+            Optional<Duration> timeout, Duration interval, Supplier<Status<T>> poll, CountDownLatch stop)
             throws InterruptedException {
-        long begin = System.nanoTime();
-        long respondedAt = begin;
+        long startNanos = System.nanoTime();
+        long respondedNanos = startNanos;
         while (true) {
-            String missing;
+            Status<T> status;
             try {
-                Optional<String> found = check.missing();
-                if (found.isEmpty()) {
-                    return new Result(End.DONE, "");
-                }
-                missing = found.get();
-                respondedAt = System.nanoTime();
+                status = poll.get();
+                respondedNanos = System.nanoTime();
             } catch (Unavailable e) {
-                if (System.nanoTime() - respondedAt > MAX_SILENCE_NANOS) {
+                if (System.nanoTime() - respondedNanos > MAX_UNREACHABLE.toNanos()) {
                     throw e;
                 }
-                missing = CommandException.describe(e);
+                status = Status.pending(CommandException.describe(e));
             } catch (OutcomeUnknown e) {
                 if (Thread.interrupted()) {
                     throw new InterruptedException();
                 }
                 throw e;
             }
-            long passed = System.nanoTime() - begin;
-            if (within.isPresent() && within.get().compareTo(Duration.ofNanos(passed)) <= 0) {
-                return new Result(End.TOO_LATE, missing);
+            Duration left = timeout.map(limit -> limit.minusNanos(System.nanoTime() - startNanos))
+                    .orElse(interval);
+            if (status.isDone() || left.isNegative()) {
+                return new Result<>(status, false);
             }
-            long pause = within.map(limit ->
-                            Math.min(EVERY_MILLIS, limit.minusNanos(passed).toMillis() + 1))
-                    .orElse(EVERY_MILLIS);
-            if (stop.await(pause, TimeUnit.MILLISECONDS)) {
-                return new Result(End.INTERRUPTED, missing);
+            if (stop.await(Math.min(interval.toMillis(), left.toMillis() + 1), TimeUnit.MILLISECONDS)) {
+                return new Result<>(status, true);
             }
         }
     }

@@ -4,6 +4,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
@@ -44,6 +45,9 @@ import picocli.CommandLine.Option;
 final class ExportCommand extends CliCommand {
     @Mixin
     private TransferMixin transfer;
+
+    @Mixin
+    private ProgressMixin progress;
 
     @Option(names = "--prefix", paramLabel = "P", description = "Only keys that begin with this.")
     private String prefix;
@@ -102,17 +106,19 @@ final class ExportCommand extends CliCommand {
     private int run(RowFormat format, ExportFile file) throws IOException {
         AittaTable table = reads.over(table());
         KeyRange range = range();
-        var progress = transfer.progress(io());
+        progress.start();
         var last = new AtomicReference<>(new Transferred(0, 0));
         var export = new TableExport(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor), format, file, now -> {
                     last.set(now);
-                    progress.update(now.rows(), now.bytes(), 0, 0);
+                    // Redrawing the progress would erase rows that go to the same terminal.
+                    if (!transfer.isPipe() || !io().terminal()) {
+                        progress.update(now.rows(), now.bytes(), 0, 0);
+                    }
                 });
-        try (progress;
-                var interrupts = InterruptHandler.onCtrlC(export::stop)) {
+        try (var interrupts = InterruptHandler.onCtrlC(export::stop)) {
             boolean whole = export.run();
-            progress.end(last.get().rows(), last.get().bytes());
+            progress.finish(last.get().rows(), last.get().bytes());
             report(last.get(), whole);
             return whole ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         } catch (AittaException e) {

@@ -4,6 +4,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
@@ -52,6 +53,9 @@ final class ImportCommand extends CliCommand {
     @Mixin
     private TransferMixin transfer;
 
+    @Mixin
+    private ProgressMixin progress;
+
     @Option(
             names = "--on-error",
             paramLabel = "stop|skip",
@@ -96,7 +100,7 @@ final class ImportCommand extends CliCommand {
 
     private int run(InputStream in, RowFormat format, boolean resume) throws IOException {
         AittaTable table = table();
-        var progress = transfer.progress(io());
+        progress.start();
         Optional<Path> sidecar =
                 transfer.isPipe() ? Optional.empty() : Optional.of(TableImport.sidecarOf(transfer.path()));
         long size = transfer.isPipe() ? 0 : Files.size(transfer.path());
@@ -108,10 +112,9 @@ final class ImportCommand extends CliCommand {
                 "table " + common().table(),
                 this::failed,
                 rows -> progress.update(rows, read.bytes, read.bytes, size));
-        try (progress;
-                var interrupts = InterruptHandler.onCtrlC(work::stop)) {
+        try (var interrupts = InterruptHandler.onCtrlC(work::stop)) {
             var result = work.run(new BufferedInputStream(read, 1 << 16), format, resume);
-            progress.end(result.rows(), read.bytes);
+            progress.finish(result.rows(), read.bytes);
             return report(result);
         } catch (OutcomeUnknown interrupted) {
             throw transfer.isPipe()

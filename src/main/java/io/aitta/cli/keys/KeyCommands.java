@@ -16,37 +16,40 @@ import io.aitta.client.TimeToLive;
 import io.aitta.client.VersionedValue;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The list of all commands on keys, in the order of the help, and the commands for a single key. */
-@Command(
-        subcommands = {
-            KeyCommands.GetCommand.class,
-            KeyCommands.SetCommand.class,
+/** The lists of all commands on keys, in the order of the help, and the commands for a single key. */
+public final class KeyCommands {
+    public static final List<Class<?>> BASIC = List.of(
+            GetCommand.class,
+            SetCommand.class,
             BatchCommands.DelCommand.class,
             BatchCommands.ExistsCommand.class,
-            KeyCommands.AppendCommand.class,
-            KeyCommands.IncrCommand.class,
-            KeyCommands.ExpireCommand.class,
-            KeyCommands.PersistCommand.class,
-            KeyCommands.TtlCommand.class,
+            AppendCommand.class,
+            IncrCommand.class,
+            ExpireCommand.class,
+            PersistCommand.class,
+            TtlCommand.class);
+
+    public static final List<Class<?>> BATCHES_AND_RANGES = List.of(
             BatchCommands.MgetCommand.class,
             BatchCommands.MsetCommand.class,
             BatchCommands.MdelCommand.class,
             TxnCommand.class,
             RangeCommands.ScanCommand.class,
+            RangeCommands.CountCommand.class,
             RangeCommands.DelrangeCommand.class,
             RangeCommands.FlushCommand.class,
-            RangeCommands.CountCommand.class,
-            WatchCommand.class,
-            ImportCommand.class,
-            ExportCommand.class
-        })
-public final class KeyCommands {
+            WatchCommand.class);
+
+    public static final List<Class<?>> EXPORT_AND_IMPORT = List.of(ExportCommand.class, ImportCommand.class);
+
+    private KeyCommands() {}
 
     @Command(
             name = "get",

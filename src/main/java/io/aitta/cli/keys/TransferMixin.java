@@ -1,12 +1,9 @@
 package io.aitta.cli.keys;
 
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.IoStreams;
-import io.aitta.cli.command.TransferProgress;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.tools.transfer.RowFormat;
 import java.nio.file.Path;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -27,9 +24,6 @@ final class TransferMixin {
 
     @Option(names = "--resume", description = "Continue the same command after it was interrupted.")
     private boolean resume;
-
-    @Mixin
-    private TransferProgress.ProgressMixin progress;
 
     boolean isPipe() {
         return file.equals(PIPE);
@@ -65,9 +59,5 @@ final class TransferMixin {
         return RowFormat.ofFile(file)
                 .orElseThrow(() -> CommandException.badInput("the name " + Values.quoted(file)
                         + " does not show the format; add --format jsonl or --format csv"));
-    }
-
-    TransferProgress progress(IoStreams io) {
-        return progress.begin(io);
     }
 }

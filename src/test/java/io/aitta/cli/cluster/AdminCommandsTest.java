@@ -195,7 +195,7 @@ class AdminCommandsTest extends SingleNodeFixture {
         shell.run("transfer-primary", "users", "3", "n2")
                 .fails(
                         1,
-                        "not done within 5s, but it goes on; 'aitta partition describe users 3' shows its progress\n");
+                        "not done within 5s, but the transfer continues; 'aitta partition describe users 3' shows its progress\n");
     }
 
     @ParameterizedTest(name = "{0}")
@@ -283,7 +283,7 @@ class AdminCommandsTest extends SingleNodeFixture {
     void waitingTimesOutAndSaysWhatIsMissing() {
         proxy.stub(DescribeNodeRequest.class, drained(2));
         shell.run("node", "drain", "n2", "--wait", "--within", "100ms")
-                .fails(1, "not done within 100ms, but it goes on: 2 replicas of node n2 are left\n");
+                .fails(1, "not done within 100ms, but the work continues: 2 replicas of node n2 are left\n");
         shell.run("leave", "n2", "--within", "100ms").fails(1, "2 replicas of node n2 are left\n");
         assertThat(proxy.received(RemoveNodeRequest.class)).isEmpty();
     }
@@ -295,7 +295,7 @@ class AdminCommandsTest extends SingleNodeFixture {
                 DescribeNodeRequest.class,
                 drained(2).toBuilder().addStranded(why).build());
         var result = shell.run("leave", "n2", "--within", "100ms");
-        result.fails(1, "it goes on: 2 replicas of node n2 are left; " + why + "\n");
+        result.fails(1, "the work continues: 2 replicas of node n2 are left; " + why + "\n");
         assertThat(result.err()).contains("node n2: 2 replicas left; " + why + "\n");
         assertThat(shell.run("node", "describe", "n2").out()).contains("\n" + why + "\n");
         assertThat(json("node", "describe", "n2").at("/stranded/0").asText()).isEqualTo(why);
@@ -317,7 +317,9 @@ class AdminCommandsTest extends SingleNodeFixture {
     @Test
     void aNodeThatLeavesIsDrainedAndRemoved() {
         proxy.stub(DescribeNodeRequest.class, drained(0));
-        shell.run("leave", "n2").prints("node n2 has left, epoch 2\n");
+        shell.run("node", "remove", "n2", "--drain").prints("node n2 is removed, epoch 2\n");
+        shell.run("leave", "n2").prints("node n2 is removed, epoch 2\n");
+        assertThat(proxy.received(DrainNodeRequest.class)).hasSize(2);
         assertThat(((RemoveNodeRequest)
                                 proxy.received(RemoveNodeRequest.class).get(0).request())
                         .getForce())

@@ -5,13 +5,11 @@ import static io.aitta.cli.cluster.Replies.moves;
 import static io.aitta.cli.cluster.Replies.partition;
 import static io.aitta.cli.cluster.Replies.replica;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.Message;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
-import io.aitta.cli.command.FollowMixin;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
@@ -375,18 +373,6 @@ class LiveCommandsTest extends SingleNodeFixture {
         }
         // The timeout is too short for the client to retry within one call.
         shell.run("--timeout", "60ms", "migrations", "--follow", "--until-done").prints("nothing is being moved\n");
-    }
-
-    /** Otherwise it would count as a response, and a cluster that is gone would be followed forever. */
-    @Test
-    void aFailedPollIsRepeated() {
-        var follow = new FollowMixin();
-        for (int look = 0; look < 2; look++) {
-            assertThatThrownBy(() -> follow.refresh(null, () -> {
-                        throw new IllegalStateException("nobody responds");
-                    }))
-                    .hasMessage("nobody responds");
-        }
     }
 
     // ---- history ------------------------------------------------------------------------------------------------

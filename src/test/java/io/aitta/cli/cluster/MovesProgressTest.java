@@ -4,6 +4,7 @@ import static io.aitta.cli.cluster.Replies.move;
 import static io.aitta.cli.cluster.Replies.moves;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.cli.text.ProgressDisplay;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
@@ -38,8 +39,8 @@ class MovesProgressTest {
 
     @Test
     void withoutATerminalEachUpdateIsALine() {
-        var progress = new MovesProgress(to, false);
-        progress.update("1 left", FIRST);
+        var progress = new MovesProgress(new ProgressDisplay(to, false));
+        progress.update("1 left", FIRST.getMigrationsList());
         assertThat(shown())
                 .as("what had ended before is no news")
                 .isEqualTo(
@@ -47,9 +48,9 @@ class MovesProgressTest {
                 move 2: users/3 n1 -> n4 (drain) snapshot, 50 %, 1.9 MiB of 9.5 MiB
                 1 left
                 """);
-        progress.update("1 left", SECOND);
+        progress.update("1 left", SECOND.getMigrationsList());
         assertThat(shown()).as("a percent is no news").isEmpty();
-        progress.update("0 left", LAST);
+        progress.update("0 left", LAST.getMigrationsList());
         assertThat(shown())
                 .isEqualTo(
                         """
@@ -60,34 +61,35 @@ class MovesProgressTest {
 
     @Test
     void atATerminalTheBlockIsRedrawnAndFinishedMovesStay() {
-        var progress = new MovesProgress(to, true);
-        progress.update("1 left", FIRST);
+        var progress = new MovesProgress(new ProgressDisplay(to, true));
+        progress.update("1 left", FIRST.getMigrationsList());
         assertThat(shown())
                 .isEqualTo("\r" + CLEAR + "1 left\n" //
                         + "ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED\n"
                         + " 2  users/3    n1 -> n4  drain  snapshot  [========        ] 50 %    0  1.9 MiB of 9.5 MiB\n"
                         + END);
-        progress.update("1 left", SECOND);
+        progress.update("1 left", SECOND.getMigrationsList());
         assertThat(shown())
                 .isEqualTo("\u001b[3A\r" + CLEAR + "1 left\n"
                         + "ID  PARTITION  MOVE      CAUSE  PHASE     DONE                     LAG  COPIED\n"
                         + " 2  users/3    n1 -> n4  drain  snapshot  [========        ] 51 %   12  -\n"
                         + END);
-        progress.update("0 left", LAST);
+        progress.update("0 left", LAST.getMigrationsList());
         assertThat(shown())
                 .isEqualTo("\u001b[3A\r" + CLEAR + "move 2: users/3 n1 -> n4 (drain) done after 1m5s\n0 left\n" + END);
-        progress.update("0 left", LAST);
-        assertThat(shown()).isEqualTo("\u001b[1A\r" + CLEAR + "0 left\n" + END);
+        progress.update("0 left", LAST.getMigrationsList());
+        assertThat(shown()).as("nothing has changed").isEmpty();
     }
 
     @Test
     void theBlockIsNeverHigherThanASmallTerminal() {
-        var progress = new MovesProgress(to, true);
+        var progress = new MovesProgress(new ProgressDisplay(to, true));
         progress.update(
                 "100 left",
                 moves(IntStream.rangeClosed(1, 100)
                         .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.MIGRATION_PHASE_WAITING, 0))
-                        .toArray(Migration.Builder[]::new)));
+                        .toArray(Migration.Builder[]::new))
+                        .getMigrationsList());
         assertThat(shown().lines().toList()).hasSizeLessThan(24).contains("and 84 more");
     }
 }

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 
 /**
@@ -100,8 +101,9 @@ public final class TableExport {
         CompletionStage<ScanPage> asked = coming;
         for (int tries = 1; ; tries++) {
             try {
-                return Waiting.await(asked);
-            } catch (AittaException e) {
+                return asked.toCompletableFuture().get();
+            } catch (ExecutionException failed) {
+                AittaException e = AittaException.of(failed);
                 if (e.retryAfter().isEmpty() || tries == TRIES || stopped) {
                     file.saveProgress(rows, cursor);
                     throw e;

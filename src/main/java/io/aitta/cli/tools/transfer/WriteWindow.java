@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
@@ -111,9 +112,9 @@ public final class WriteWindow<T> {
             T result = null;
             AittaException failure = null;
             try {
-                result = Waiting.await(outcome);
-            } catch (AittaException e) {
-                failure = e;
+                result = outcome.toCompletableFuture().get();
+            } catch (ExecutionException e) {
+                failure = AittaException.of(e);
             }
             if (failure == null || attempt >= tries || failure.retryAfter().isEmpty()) {
                 write.then().accept(result, failure != null && isInDoubt ? failure.afterLostTry() : failure);

@@ -1,0 +1,80 @@
+package io.aitta.cli.command;
+
+import io.aitta.cli.text.ProgressDisplay;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.Supplier;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Spec.Target;
+
+/** The option to show the progress of a long command, such as a backup. A terminal always shows it. */
+public final class ProgressMixin {
+    private static final int BAR_WIDTH = 24;
+    private static final double MIB = 1 << 20;
+
+    @Spec(Target.MIXEE)
+    private CommandSpec spec;
+
+    @Option(names = "--progress", description = "Show the progress on stderr, even if it is not a terminal.")
+    private boolean requested;
+
+    private long startNanos;
+
+    /** Starts the clock for {@link #elapsed} and for the rates. */
+    public void start() {
+        startNanos = System.nanoTime();
+    }
+
+    public Duration elapsed() {
+        return Duration.ofNanos(System.nanoTime() - startNanos);
+    }
+
+    public boolean isEnabled() {
+        return requested || command().io().terminal();
+    }
+
+    /**
+     * Shows the rows and bytes that were transferred so far, and their rates. Can be called for every row.
+     *
+     * @param done the part of {@code total} that is done, in any unit
+     * @param total 0: unknown, which shows no bar
+     */
+    public void update(long rows, long bytes, long done, long total) {
+        update(done, total, () -> totals(rows, bytes));
+    }
+
+    /** Like {@link #update(long, long, long, long)}, with any line of text after the bar. */
+    public void update(long done, long total, Supplier<String> text) {
+        if (isEnabled()) {
+            command().progress().showThrottled(() -> bar(done, total) + text.get() + "\n");
+        }
+    }
+
+    /** Shows the final totals. */
+    public void finish(long rows, long bytes) {
+        if (isEnabled()) {
+            command().progress().show(totals(rows, bytes) + "\n");
+        }
+    }
+
+    private static String bar(long done, long total) {
+        return total == 0 ? "" : ProgressDisplay.bar(done * 100 / total, BAR_WIDTH) + " ";
+    }
+
+    private String totals(long rows, long bytes) {
+        double seconds = Math.max(1e-3, elapsed().toNanos() / 1e9);
+        return String.format(
+                Locale.ROOT,
+                "%,d rows  %,.1f MiB  %,.0f rows/s  %,.1f MiB/s",
+                rows,
+                bytes / MIB,
+                rows / seconds,
+                bytes / MIB / seconds);
+    }
+
+    private CliCommand command() {
+        return (CliCommand) spec.userObject();
+    }
+}

@@ -34,6 +34,7 @@
     <pekko.version>1.2.1</pekko.version>
     <pekko.http.version>1.3.0</pekko.http.version>
     <pekko.grpc.version>1.1.1</pekko.grpc.version>
+    <pekko.grpc.codegen.version>1.1.0</pekko.grpc.codegen.version>
     <pekko.jdbc.version>1.1.1</pekko.jdbc.version>
     <pekko.management.version>1.1.1</pekko.management.version>
     <grpc.version>1.67.1</grpc.version>
@@ -249,21 +250,49 @@
         </executions>
       </plugin>
       <plugin>
-        <!-- Messages, and grpc-java stubs for clients. The server needs no generated code but the messages. -->
         <groupId>org.xolstice.maven.plugins</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <version>0.6.1</version>
         <configuration>
           <protoSourceRoot>${project.basedir}/src/main/proto</protoSourceRoot>
           <protocArtifact>com.google.protobuf:protoc:${protobuf.version}:exe:${os.detected.classifier}</protocArtifact>
-          <pluginId>grpc-java</pluginId>
-          <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
-          <pluginParameter>@generated=omit</pluginParameter>
           <clearOutputDirectory>false</clearOutputDirectory>
           <!-- Generating unchanged files again would make Maven recompile everything. -->
           <checkStaleness>true</checkStaleness>
         </configuration>
-        <executions><execution><goals><goal>compile</goal><goal>compile-custom</goal></goals></execution></executions>
+        <executions>
+          <execution>
+            <id>messages-and-client-stubs</id>
+            <goals><goal>compile</goal><goal>compile-custom</goal></goals>
+            <configuration>
+              <pluginId>grpc-java</pluginId>
+              <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>
+              <pluginParameter>@generated=omit</pluginParameter>
+            </configuration>
+          </execution>
+          <execution>
+            <!--
+              Pekko gRPC's generator, as a plugin of protoc. pekko-grpc-maven-plugin runs the same generator, but it
+              rewrites all files in every build, and cannot import google/api/annotations.proto from a dependency.
+            -->
+            <id>service-interfaces</id>
+            <goals><goal>compile-custom</goal></goals>
+            <configuration>
+              <protocPlugins>
+                <protocPlugin>
+                  <id>pekko-grpc</id>
+                  <groupId>org.apache.pekko</groupId>
+                  <artifactId>pekko-grpc-codegen_2.12</artifactId>
+                  <version>${pekko.grpc.codegen.version}</version>
+                  <mainClass>org.apache.pekko.grpc.gen.Main</mainClass>
+                </protocPlugin>
+              </protocPlugins>
+              <pluginId>pekko-grpc</pluginId>
+              <pluginExecutable>${project.build.directory}/protoc-plugins/protoc-gen-pekko-grpc</pluginExecutable>
+              <pluginParameter>language=Java,generate_client=false</pluginParameter>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>

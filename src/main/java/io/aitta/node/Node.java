@@ -5,7 +5,7 @@ import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
-import io.aitta.api.admin.AdminServices;
+import io.aitta.api.admin.AdminServiceFactory;
 import io.aitta.api.admin.TopologyMessageCache;
 import io.aitta.api.grpc.GrpcServer;
 import io.aitta.api.http.ApiRoute;
@@ -13,6 +13,7 @@ import io.aitta.api.http.DashboardRoutes;
 import io.aitta.api.http.HealthChecks;
 import io.aitta.api.http.HttpGuard;
 import io.aitta.api.http.HttpServer;
+import io.aitta.api.http.HttpService;
 import io.aitta.api.http.LogLevels;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
@@ -377,13 +378,11 @@ final class Node implements AutoCloseable {
         var admission = services.admission();
         var slowThreshold = Duration.ofNanos(metrics.slowLog().thresholdNanos());
         var routing = new Routing(messages);
-        var implementations = new ArrayList<>(
-                new AdminServices(view, messages, monitor, agents, slowThreshold, router, settings.limits())
-                        .implementations(orchestrator));
-        implementations.addAll(List.of(
-                new KeyBrowser(router, routing, settings.limits()),
-                new SettingsReport(settings.config()),
-                new LogLevels()));
+        var admin = new AdminServiceFactory(view, messages, monitor, agents, slowThreshold, router, settings.limits())
+                .create(orchestrator);
+        var keyBrowser = new KeyBrowser(router, routing, settings.limits());
+        var settingsReport = new SettingsReport(settings.config());
+        var logLevels = new LogLevels();
         var clients = NodeSystem.startForClients(settings.config());
         opened(() -> NodeSystem.stop(clients));
         EssentialActors.watchSystem(system, clients);
@@ -397,7 +396,8 @@ final class Node implements AutoCloseable {
                         router,
                         new ChangeRouter(services.changes()),
                         routing,
-                        implementations,
+                        admin,
+                        call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
                         health::isReady,
                         metrics)));
         Optional<RedisServer> redis = settings.redis().enabled()

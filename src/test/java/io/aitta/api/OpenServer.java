@@ -5,6 +5,7 @@ import com.google.protobuf.Message;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.api.admin.FakeAdmin;
 import io.aitta.api.grpc.GrpcServer;
+import io.aitta.api.http.HttpService;
 import io.aitta.api.http.LogLevels;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.node.config.GrpcSettings;
@@ -13,13 +14,12 @@ import io.aitta.node.config.SettingsReport;
 import io.aitta.node.metrics.Metrics;
 import io.aitta.node.metrics.Tracing;
 import io.aitta.node.security.PortSecurity;
+import io.aitta.proto.v1.Http;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.protobuf.StatusProto;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -56,20 +56,17 @@ public final class OpenServer implements AutoCloseable {
         admission = new AdmissionControl(limits);
         topology.publish(FakeTopology.of(3, "default", 16));
         var services = new GrpcServer.Services(
-                partitions, changes, new Routing(topology), implementations(admin), ready::get, metrics);
+                partitions, changes, new Routing(topology), admin.service, OpenServer::httpService, ready::get, metrics);
         server = GrpcServer.open(system, "127.0.0.1", grpc, admission, protection, services)
                 .toCompletableFuture()
                 .join();
         channel = newChannel();
     }
 
-    /** All that a server needs for the services Admin and Http. */
-    public static List<Object> implementations(FakeAdmin admin) {
-        var implementations = new ArrayList<>(admin.implementations);
-        implementations.add(new KeyBrowser(new FakePartitions(), new Routing(new FakeTopology()), LIMITS));
-        implementations.add(new SettingsReport(ConfigFactory.empty()));
-        implementations.add(new LogLevels());
-        return implementations;
+    /** The service Http, with fakes behind it. */
+    public static Http httpService(Call call) {
+        var keyBrowser = new KeyBrowser(new FakePartitions(), new Routing(new FakeTopology()), LIMITS);
+        return new HttpService(keyBrowser, new SettingsReport(ConfigFactory.empty()), new LogLevels(), call);
     }
 
     /** A system with the threads that a node has for its clients. */

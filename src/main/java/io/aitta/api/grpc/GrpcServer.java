@@ -8,38 +8,33 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
-import io.aitta.api.keys.BatchService;
-import io.aitta.api.keys.ExpiryClock;
-import io.aitta.api.keys.Reads;
-import io.aitta.api.keys.RequestValidator;
-import io.aitta.api.keys.Transactions;
-import io.aitta.api.keys.Writes;
-import io.aitta.api.scan.RangeService;
-import io.aitta.api.scan.ScanService;
 import io.aitta.api.watch.BackupService;
-import io.aitta.api.watch.WatchService;
 import io.aitta.node.config.BindFailures;
 import io.aitta.node.config.ConfigException;
 import io.aitta.node.config.GrpcSettings;
-import io.aitta.node.config.LimitSettings;
 import io.aitta.node.metrics.Metrics;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
+import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupProto;
+import io.aitta.proto.v1.Http;
 import io.aitta.proto.v1.HttpProto;
+import io.aitta.proto.v1.Kv;
 import io.aitta.proto.v1.KvProto;
+import io.grpc.health.v1.Health;
 import io.grpc.health.v1.HealthProto;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.pekko.Done;
@@ -62,10 +57,6 @@ public final class GrpcServer {
             .map(file -> file.getServices().get(0))
             .toList();
 
-    /** The service that only the HTTP port offers. */
-    private static final ServiceDescriptor HTTP =
-            HttpProto.getDescriptor().getServices().get(0);
-
     private final Map<MethodDescriptor, Rpc> rpcs;
     private final Http2Listener listener;
     private final ServerBinding binding;
@@ -75,14 +66,14 @@ public final class GrpcServer {
     private final Executor dispatcher;
 
     private GrpcServer(
-            Map<MethodDescriptor, Rpc> rpcs,
+            List<Rpc> rpcs,
             Http2Listener listener,
             ServerBinding binding,
             AdmissionControl admission,
             SharedKillSwitch streams,
             GrpcAuthorizer authorizer,
             Executor dispatcher) {
-        this.rpcs = rpcs;
+        this.rpcs = rpcs.stream().collect(Collectors.toMap(rpc -> rpc.method, rpc -> rpc));
         this.listener = listener;
         this.binding = binding;
         this.admission = admission;
@@ -94,14 +85,16 @@ public final class GrpcServer {
     /**
      * The parts of the node that handle requests.
      *
-     * @param administration objects with a Java method for each method of the services Admin and Http, see {@link Rpc}
+     * @param admin returns the Admin service for a call
+     * @param http the same for the service Http, which only {@link #call} reaches
      * @param ready whether the node can serve; called often, must be cheap
      */
     public record Services(
             PartitionAccess partitions,
             ChangeAccess changes,
             Routing routing,
-            List<Object> administration,
+            Function<Call, Admin> admin,
+            Function<Call, Http> http,
             BooleanSupplier ready,
             Metrics metrics) {}
 
@@ -124,23 +117,16 @@ public final class GrpcServer {
         services.metrics()
                 .requests()
                 .setKnownTables(name -> services.routing().now().hasTable(name));
-        var all = Stream.concat(SERVICES.stream(), Stream.of(HTTP)).toList();
-        var rpcs = Rpc.of(all, recorder, services.partitions(), implementations(services, admission.limits()));
-        var calls = new PipelineCalls(rpcs, services.partitions(), settings, recorder);
-        var router = new RpcRouter(
-                rpcs.values().stream()
-                        .filter(rpc -> SERVICES.contains(rpc.method.getService()))
-                        .toList(),
-                calls,
-                streams,
-                authorizer,
-                admission,
-                settings,
-                recorder,
-                system);
+        var kv = KvService.factory(services.partitions(), services.changes(), services.routing(), admission.limits());
+        var rpcs = bind(services, kv, recorder);
+        var pipelineCalls = new PipelineCalls(rpcs, kv, services.partitions(), settings, recorder);
+        var served = rpcs.stream()
+                .filter(rpc -> SERVICES.contains(rpc.method.getService()))
+                .toList();
+        var router = new RpcRouter(served, pipelineCalls, streams, authorizer, admission, settings, recorder, system);
         var reflection = new Reflection(system, SERVICES);
         Http2Listener.Handler handler = (request, stream) -> reflection.isForReflection(request)
-                ? router.ifKnown(request, known -> reflection.handle(known, stream))
+                ? router.authenticateAndHandle(request, stream, reflection::handle)
                 : router.handle(request, stream);
         var listener =
                 new Http2Listener(system.classicSystem(), settings, protection.tls(), admission.memory(), handler);
@@ -150,6 +136,21 @@ public final class GrpcServer {
             }
             return new GrpcServer(rpcs, listener, binding, admission, streams, authorizer, system.executionContext());
         });
+    }
+
+    private static List<Rpc> bind(Services services, Function<Call, KvService> kv, RequestRecorder recorder) {
+        Function<Call, Backup> backup = call -> new BackupService(services.partitions(), services.routing(), call);
+        var health = new HealthService(
+                services.ready(),
+                SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()));
+        return Stream.of(
+                        Rpc.allOf(KvProto.getDescriptor(), Kv.class, kv, recorder),
+                        Rpc.allOf(AdminProto.getDescriptor(), Admin.class, services.admin(), recorder),
+                        Rpc.allOf(BackupProto.getDescriptor(), Backup.class, backup, recorder),
+                        Rpc.allOf(HealthProto.getDescriptor(), Health.class, call -> health, recorder),
+                        Rpc.allOf(HttpProto.getDescriptor(), Http.class, services.http(), recorder))
+                .flatMap(List::stream)
+                .toList();
     }
 
     /**
@@ -162,17 +163,17 @@ public final class GrpcServer {
      */
     public CompletionStage<? extends Message> call(MethodDescriptor method, Message request, Call call) {
         Rpc rpc = rpcs.get(method);
-        Message typed = rpc.typed(request);
+        Message typed = rpc.toGenerated(request);
         authorizer.takeQuota(rpc.permission, typed);
-        if (!rpc.prepares()) {
-            return rpc.respond(typed, call);
+        if (!method.getFile().equals(KvProto.getDescriptor())) {
+            return rpc.callUnary(typed, call);
         }
         // A local read blocks its thread on RocksDB. The caller's threads must stay free for health checks.
         return CompletableFuture.completedFuture(typed)
                 .thenComposeAsync(
                         message -> {
                             call.requireNotExpired();
-                            return rpc.respond(message, call);
+                            return rpc.callUnary(message, call);
                         },
                         dispatcher);
     }
@@ -192,27 +193,5 @@ public final class GrpcServer {
         admission.stop();
         streams.abort(AdmissionControl.stopping());
         return binding.unbind().thenCompose(unbound -> listener.closeConnections(timeout));
-    }
-
-    private static List<Object> implementations(Services services, LimitSettings limits) {
-        var partitions = services.partitions();
-        var routing = services.routing();
-        var checks = new RequestValidator(limits);
-        var expiryClock = new ExpiryClock(partitions);
-        var implementations = new ArrayList<>(services.administration());
-        implementations.addAll(List.of(
-                expiryClock,
-                new Reads(routing, checks, expiryClock),
-                new Writes(routing, checks, expiryClock),
-                new Transactions(routing, checks, expiryClock),
-                new BatchService(partitions, routing, checks, expiryClock),
-                new ScanService(partitions, routing, limits),
-                new RangeService(partitions, routing, checks),
-                new WatchService(services.changes(), routing, checks),
-                new BackupService(partitions, routing),
-                new HealthService(
-                        services.ready(),
-                        SERVICES.stream().map(ServiceDescriptor::getFullName).collect(Collectors.toSet()))));
-        return implementations;
     }
 }

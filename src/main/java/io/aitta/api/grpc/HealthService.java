@@ -3,6 +3,7 @@ package io.aitta.api.grpc;
 import io.aitta.api.ApiException;
 import io.aitta.api.ErrorReason;
 import io.aitta.api.SafeText;
+import io.grpc.health.v1.Health;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;
 import io.grpc.health.v1.HealthCheckResponse.ServingStatus;
@@ -21,11 +22,12 @@ import org.apache.pekko.stream.javadsl.Source;
  *
  * @param ready must be cheap and never block
  */
-record HealthService(BooleanSupplier ready, Set<String> services) {
+record HealthService(BooleanSupplier ready, Set<String> services) implements Health {
     /** The interval at which watchers are told of changes. */
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(500);
 
-    CompletionStage<HealthCheckResponse> check(HealthCheckRequest request) {
+    @Override
+    public CompletionStage<HealthCheckResponse> check(HealthCheckRequest request) {
         ServingStatus status = status(request.getService());
         if (status == ServingStatus.SERVICE_UNKNOWN) {
             throw ApiException.of(
@@ -36,15 +38,16 @@ record HealthService(BooleanSupplier ready, Set<String> services) {
         return CompletableFuture.completedFuture(response(status));
     }
 
-    Source<HealthCheckResponse, NotUsed> watch(HealthCheckRequest request) {
+    @Override
+    public Source<HealthCheckResponse, NotUsed> watch(HealthCheckRequest request) {
         return Source.tick(Duration.ZERO, WATCH_INTERVAL, request.getService())
                 .map(this::status)
                 .statefulMapConcat(() -> {
                     var last = new ServingStatus[1];
                     return status -> {
-                        boolean isNews = status != last[0];
+                        boolean changed = status != last[0];
                         last[0] = status;
-                        return isNews ? List.of(response(status)) : List.of();
+                        return changed ? List.of(response(status)) : List.of();
                     };
                 })
                 .mapMaterializedValue(tick -> NotUsed.getInstance());

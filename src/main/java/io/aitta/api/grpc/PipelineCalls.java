@@ -1,7 +1,6 @@
 package io.aitta.api.grpc;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
-import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -20,6 +19,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /**
  * Executes the calls of streaming sessions. Calls for one partition are sent to it together, see {@link CallBatch}.
@@ -35,6 +35,7 @@ final class PipelineCalls {
     private record Method(Rpc rpc, FieldDescriptor request, FieldDescriptor response) {}
 
     private final Map<RequestCase, Method> methods = new EnumMap<>(RequestCase.class);
+    private final Function<Call, KvService> kv;
     private final PartitionAccess partitions;
     private final RequestRecorder recorder;
     private final RequestMetrics.Operation unknown;
@@ -43,31 +44,33 @@ final class PipelineCalls {
 
     /** @param rpcs among them the methods of the Kv service */
     PipelineCalls(
-            Map<MethodDescriptor, Rpc> rpcs,
+            List<Rpc> rpcs,
+            Function<Call, KvService> kv,
             PartitionAccess partitions,
             GrpcSettings settings,
             RequestRecorder recorder) {
+        this.kv = kv;
         this.partitions = partitions;
         this.recorder = recorder;
         this.unknown = recorder.unknownOperation();
         this.defaultNanos = settings.defaultDeadline().toNanos();
         this.maxNanos = settings.maxDeadline().toNanos();
-        rpcs.forEach((method, rpc) -> PipelineCall.getDescriptor().getFields().stream()
-                .filter(field -> field.getFile().equals(method.getFile())
-                        && field.getJsonName().equalsIgnoreCase(method.getName()))
+        rpcs.forEach(rpc -> PipelineCall.getDescriptor().getFields().stream()
+                .filter(field -> field.getFile().equals(rpc.method.getFile())
+                        && field.getJsonName().equalsIgnoreCase(rpc.method.getName()))
                 .forEach(field -> methods.put(
                         RequestCase.forNumber(field.getNumber()),
                         new Method(rpc, field, PipelineResult.getDescriptor().findFieldByName(field.getName())))));
     }
 
-    /** Creates a pending call for a request that has arrived. Its response goes to {@code responded}, once. */
+    /** Creates a pending call for a request that has arrived. Its response goes to {@code onResponse}, once. */
     PendingCall open(
             PipelineCall request,
             boolean ownsId,
             long bytes,
             boolean admitted,
             RequestIds origin,
-            Consumer<PendingCall> responded) {
+            Consumer<PendingCall> onResponse) {
         Method method = methods.get(request.getRequestCase());
         var context = new RequestContext(method == null ? unknown : method.rpc.operation, origin, System.nanoTime());
         var response = method == null ? null : method.response;
@@ -80,7 +83,7 @@ final class PipelineCalls {
                 response,
                 context,
                 recorder,
-                responded);
+                onResponse);
     }
 
     private static int reads(PipelineCall request) {
@@ -132,8 +135,9 @@ final class PipelineCalls {
         }
         var request = (Message) message.getField(method.request);
         rights.admit(method.rpc.permission, request);
-        if (method.rpc.prepares()) {
-            batch.add(method.rpc.prepare(request), call, open);
+        var prepared = kv.apply(call).prepare(message);
+        if (prepared.isPresent()) {
+            batch.add(prepared.get(), call, open);
             return;
         }
         // Calls that came before this one must begin before it.
@@ -141,7 +145,7 @@ final class PipelineCalls {
         call.context().setTable(method.rpc.tableOf(request));
         var memory = account.reserve();
         memory.requireOpen();
-        method.rpc.respond(request, call.chargedTo(memory)).whenComplete((response, failure) -> {
+        method.rpc.callUnary(request, call.chargedTo(memory)).whenComplete((response, failure) -> {
             memory.close();
             if (failure == null) {
                 open.respond(response);

@@ -14,7 +14,7 @@ import io.grpc.health.v1.HealthProto;
 final class RpcPermission {
     private final String name;
     private final boolean isOpen;
-    private final boolean isOrder;
+    private final boolean isMutation;
     private final Access.Role role;
     /** The field of the request that names the table; null if there is none. */
     private final FieldDescriptor table;
@@ -25,7 +25,7 @@ final class RpcPermission {
         this.name = method.getService().getName() + "/" + method.getName();
         // Load balancers call the standard health service without a token. Its .proto file does not have our options.
         this.isOpen = method.getFile().equals(HealthProto.getDescriptor());
-        this.isOrder = !options.getExtension(AnnotationsProto.http).hasGet();
+        this.isMutation = !options.getExtension(AnnotationsProto.http).hasGet();
         this.role = access.getRole() == Access.Role.ROLE_UNSPECIFIED ? Access.Role.ROLE_ADMIN : access.getRole();
         this.table = method.getInputType().findFieldByName(access.getTable());
         if (table == null && !access.getTable().isEmpty()) {
@@ -44,7 +44,7 @@ final class RpcPermission {
 
     /** Whether all requests are written to the audit log, not only rejected ones. */
     boolean isAudited() {
-        return !isOpen && isOrder && role == Access.Role.ROLE_ADMIN;
+        return !isOpen && isMutation && role == Access.Role.ROLE_ADMIN;
     }
 
     /** The table whose keys a request reads or writes, and whose quota it uses; null if it uses none. */

@@ -45,10 +45,13 @@ import org.apache.pekko.util.ByteString;
 import scala.PartialFunction;
 
 /**
- * Connects HTTP/2 requests with the methods of the services: it checks limits, deadline, framing and size, decodes the
- * request, and turns errors into gRPC statuses. Pekko gRPC's generated handlers lack these four checks, decompress
- * without a limit, compress every response if the client allows it, and run a stream for each request. Here a request
- * that arrived whole is decoded and passed on directly. Thread-safe.
+ * The layer in front of all gRPC services. For each HTTP/2 request it checks the caller, the limits, the deadline, the
+ * framing and the size, decodes the message, checks the permission for it, calls the {@link Rpc}, and turns errors into
+ * gRPC statuses. Thread-safe.
+ *
+ * <p>It takes the place of Pekko gRPC's generated handlers. They decode and encode by themselves, but a message must be
+ * charged to the memory budget before either, and its permission depends on the table that it names. So they could only
+ * run behind this class, and decode every request a second time.
  */
 final class RpcRouter {
     private static final Set<String> GRPC_CONTENT = Set.of("grpc", "grpc+proto");
@@ -65,7 +68,7 @@ final class RpcRouter {
     private final SharedKillSwitch streams;
     private final GrpcAuthorizer authorizer;
     private final RequestRecorder recorder;
-    private final RequestMetrics.Operation unknown;
+    private final RequestMetrics.Operation unknownOperation;
     private final AdmissionControl admission;
     private final GrpcSettings settings;
     private final ClassicActorSystemProvider system;
@@ -90,7 +93,7 @@ final class RpcRouter {
         this.streams = streams;
         this.authorizer = authorizer;
         this.recorder = recorder;
-        this.unknown = recorder.unknownOperation();
+        this.unknownOperation = recorder.unknownOperation();
         this.admission = admission;
         this.settings = settings;
         this.system = system;
@@ -99,7 +102,7 @@ final class RpcRouter {
 
     CompletionStage<HttpResponse> handle(HttpRequest request, Http2Streams.Stream stream) {
         if (!GRPC_CONTENT.contains(request.entity().getContentType().mediaType().subType())) {
-            return rejected(
+            return reject(
                     request,
                     HttpResponse.create()
                             .withStatus(StatusCodes.UNSUPPORTED_MEDIA_TYPE)
@@ -107,11 +110,10 @@ final class RpcRouter {
         }
         String path = request.getUri().getPathString();
         Rpc rpc = methods.get(path);
-        var context =
-                new RequestContext(rpc == null ? unknown : rpc.operation, RequestIds.of(request), System.nanoTime());
+        var context = newContext(rpc == null ? unknownOperation : rpc.operation, request);
         if (rpc == null) {
             String message = "there is no method " + SafeText.shortened(path) + " here; server reflection lists all";
-            return rejected(request, error(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
+            return reject(request, errorResponse(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
         }
         GrpcAuthorizer.Rights rights;
         Call call;
@@ -123,16 +125,20 @@ final class RpcRouter {
             }
             call = Call.of(request, settings, context);
             if (rpc.method.isClientStreaming()) {
-                return CompletableFuture.completedFuture(session(request, stream, rights, context.origin));
+                return CompletableFuture.completedFuture(serveSession(request, stream, rights, context.origin));
             }
             ticket = admission.request();
             releaseIfOpen(rpc, ticket);
-        } catch (ApiException rejected) {
-            return rejected(
-                    request, error(context, rpc.method.isClientStreaming() ? rejected.afterCalls(0) : rejected));
+        } catch (ApiException rejection) {
+            var error = rpc.method.isClientStreaming() ? rejection.afterCalls(0) : rejection;
+            return reject(request, errorResponse(context, error));
         }
-        return one(rpc, request, stream, rights, call.chargedTo(stream.account().reserve()))
-                .whenComplete((responded, failure) -> ticket.close());
+        return serveSingleRequest(rpc, request, stream, rights, call.chargedTo(stream.account().reserve()))
+                .whenComplete((result, failure) -> ticket.close());
+    }
+
+    private static RequestContext newContext(RequestMetrics.Operation operation, HttpRequest request) {
+        return new RequestContext(operation, RequestIds.of(request), System.nanoTime());
     }
 
     /** Calls that need no token must not use up the limits of those that do. The memory budget bounds their number. */
@@ -142,22 +148,19 @@ final class RpcRouter {
         }
     }
 
-    /** Passes a request to {@code handler}, a service of Pekko gRPC, if the caller is known. */
-    CompletionStage<HttpResponse> ifKnown(
-            HttpRequest request,
-            org.apache.pekko.japi.function.Function<HttpRequest, CompletionStage<HttpResponse>> handler)
-            throws Exception {
+    /** Passes a request to a service that Pekko gRPC implements, if the caller is authenticated. */
+    CompletionStage<HttpResponse> authenticateAndHandle(
+            HttpRequest request, Http2Streams.Stream stream, Http2Listener.Handler handler) throws Exception {
         try {
             authorizer.caller(request, SafeText.shortened(request.getUri().getPathString()));
-        } catch (ApiException rejected) {
-            return rejected(
-                    request, error(new RequestContext(unknown, RequestIds.of(request), System.nanoTime()), rejected));
+        } catch (ApiException rejection) {
+            return reject(request, errorResponse(newContext(unknownOperation, request), rejection));
         }
-        return handler.apply(request);
+        return handler.handle(request, stream);
     }
 
     /** Serves a session. It has no deadline and does not count as a request; its calls count one by one. */
-    private HttpResponse session(
+    private HttpResponse serveSession(
             HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, RequestIds origin) {
         stream.memory().add(STREAM_BYTES);
         Source<byte[], NotUsed> messages = request.entity()
@@ -170,14 +173,14 @@ final class RpcRouter {
                         stream::consumed))
                 .mapMaterializedValue(unused -> NotUsed.getInstance());
         var session = new PipelineStage(calls, admission, stream.account(), rights, origin);
-        return streamed(messages.via(session).map(reply -> (Message) reply), stream);
+        return streamingResponse(messages.via(session).map(reply -> (Message) reply), stream);
     }
 
-    private CompletionStage<HttpResponse> one(
+    private CompletionStage<HttpResponse> serveSingleRequest(
             Rpc rpc, HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
         CompletionStage<HttpResponse> response;
-        if (request.entity() instanceof HttpEntity.Strict whole) {
-            response = respondNow(rpc, whole.getData(), stream, rights, call);
+        if (request.entity() instanceof HttpEntity.Strict strict) {
+            response = decodeAndDispatch(rpc, strict.getData(), stream, rights, call);
         } else {
             if (rpc.permission.isOpen()) {
                 stream.memory().add(STREAM_BYTES);
@@ -191,40 +194,41 @@ final class RpcRouter {
                     // Without the copy, Scala's future would run the next steps in the common pool, not on this thread.
                     .toCompletableFuture()
                     .copy()
-                    .thenCompose(only -> {
-                        byte[] message = only.orElseThrow(MessageFrame::notOneMessage);
-                        return respond(rpc, rpc.read(message, 0, call.memory()), stream, rights, call);
+                    .thenCompose(last -> {
+                        byte[] message = last.orElseThrow(MessageFrame::notOneMessage);
+                        return dispatch(rpc, rpc.decode(message, 0, call.memory()), stream, rights, call);
                     })
-                    .exceptionally(failure -> error(call.context(), failure));
+                    .exceptionally(failure -> errorResponse(call.context(), failure));
         }
-        return response.whenComplete((responded, failure) -> call.memory().close());
+        return response.whenComplete((result, failure) -> call.memory().close());
     }
 
-    private CompletionStage<HttpResponse> respondNow(
+    private CompletionStage<HttpResponse> decodeAndDispatch(
             Rpc rpc, ByteString frame, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
         try {
             call.memory().admit(frame.size());
-            Message message = rpc.read(
+            Message message = rpc.decode(
                     MessageFrame.checked(frame, settings.maxMessageBytes()), MessageFrame.HEADER_BYTES, call.memory());
-            return respond(rpc, message, stream, rights, call).exceptionally(failure -> error(call.context(), failure));
+            return dispatch(rpc, message, stream, rights, call)
+                    .exceptionally(failure -> errorResponse(call.context(), failure));
         } catch (RuntimeException failure) {
-            return CompletableFuture.completedFuture(error(call.context(), failure));
+            return CompletableFuture.completedFuture(errorResponse(call.context(), failure));
         }
     }
 
-    private CompletionStage<HttpResponse> respond(
+    private CompletionStage<HttpResponse> dispatch(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
         call.context().setTable(rpc.tableOf(message));
         rights.admit(rpc.permission, message);
         call.requireNotExpired();
         if (rpc.method.isServerStreaming()) {
-            return CompletableFuture.completedFuture(stream(rpc, message, stream, rights, call));
+            return CompletableFuture.completedFuture(serveStream(rpc, message, stream, rights, call));
         }
-        return rights.audited(message, () -> rpc.respond(message, call))
-                .thenApply(reply -> response(reply, stream, call));
+        return rights.audited(message, () -> rpc.callUnary(message, call))
+                .thenApply(reply -> unaryResponse(reply, stream, call));
     }
 
-    private HttpResponse response(Message message, Http2Streams.Stream stream, Call call) {
+    private HttpResponse unaryResponse(Message message, Http2Streams.Stream stream, Call call) {
         call.memory().close();
         if (!stream.sending(message.getSerializedSize())) {
             throw connectionClosed();
@@ -233,7 +237,7 @@ final class RpcRouter {
         return GrpcMarshalling.marshal(message, MessageSerializer.INSTANCE, writer, system, TRAILERS);
     }
 
-    private HttpResponse streamed(Source<Message, NotUsed> responses, Http2Streams.Stream stream) {
+    private HttpResponse streamingResponse(Source<Message, NotUsed> responses, Http2Streams.Stream stream) {
         Source<Message, NotUsed> charged = responses.map(reply -> {
             if (!stream.sending(reply.getSerializedSize())) {
                 throw connectionClosed();
@@ -249,33 +253,33 @@ final class RpcRouter {
     }
 
     /** Responds with a stream. It counts as open only from its start, because some streams are never started. */
-    private HttpResponse stream(
+    private HttpResponse serveStream(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
         // The request is kept for the whole stream.
         stream.memory().add(STREAM_BYTES + call.memory().bytes());
-        return streamed(
-                Source.lazySource(() -> admitted(rpc, message, rights, call.chargedTo(stream.memory())))
+        return streamingResponse(
+                Source.lazySource(() -> admitAndCall(rpc, message, rights, call.chargedTo(stream.memory())))
                         .mapMaterializedValue(started -> NotUsed.getInstance()),
                 stream);
     }
 
-    private Source<Message, NotUsed> admitted(Rpc rpc, Message message, GrpcAuthorizer.Rights rights, Call call) {
+    private Source<Message, NotUsed> admitAndCall(Rpc rpc, Message message, GrpcAuthorizer.Rights rights, Call call) {
         AdmissionControl.Ticket ticket;
         try {
             ticket = admission.stream();
             releaseIfOpen(rpc, ticket);
-        } catch (ApiException rejected) {
-            recorder.streamFailed(call.context(), rejected);
-            return Source.failed(rejected);
+        } catch (ApiException rejection) {
+            recorder.streamFailed(call.context(), rejection);
+            return Source.failed(rejection);
         }
         Source<? extends Message, NotUsed> responses;
         try {
-            responses = rpc.stream(message, call).via(streams.flow());
-        } catch (RuntimeException rejected) {
+            responses = rpc.callStreaming(message, call).via(streams.flow());
+        } catch (RuntimeException rejection) {
             ticket.close();
-            var problem = ApiException.of(rejected).ofRequest(call.context().requestId());
-            recorder.streamFailed(call.context(), problem);
-            return Source.failed(problem);
+            var error = ApiException.of(rejection).ofRequest(call.context().requestId());
+            recorder.streamFailed(call.context(), error);
+            return Source.failed(error);
         }
         return responses
                 .map(reply -> {
@@ -283,7 +287,7 @@ final class RpcRouter {
                     rights.require(message);
                     return (Message) reply;
                 })
-                .mapError(known(call.context()))
+                .mapError(toApiException(call.context()))
                 .watchTermination((unused, done) -> {
                     done.whenComplete((end, failure) -> {
                         ticket.close();
@@ -298,39 +302,38 @@ final class RpcRouter {
     }
 
     /** Converts any failure to an {@link ApiException} immediately, so that an unexpected one is logged only once. */
-    private static PartialFunction<Throwable, Throwable> known(RequestContext context) {
+    private static PartialFunction<Throwable, Throwable> toApiException(RequestContext context) {
         return new PFBuilder<Throwable, Throwable>()
                 .match(Throwable.class, failure -> ApiException.of(failure).ofRequest(context.requestId()))
                 .build();
     }
 
-    private HttpResponse error(RequestContext context, Throwable failure) {
-        var problem = ApiException.of(failure);
-        recorder.failed(context, problem);
-        var told = problem.ofRequest(context.requestId());
-        return GrpcExceptionHandler.standard(told, TRAILERS, writer, system);
+    private HttpResponse errorResponse(RequestContext context, Throwable failure) {
+        var error = ApiException.of(failure);
+        recorder.failed(context, error);
+        return GrpcExceptionHandler.standard(error.ofRequest(context.requestId()), TRAILERS, writer, system);
     }
 
-    private static Trailers trailers(ApiException problem) {
-        Status status = Status.fromCodeValue(problem.code().getNumber()).withDescription(problem.message());
+    private static Trailers trailers(ApiException error) {
+        Status status = Status.fromCodeValue(error.code().getNumber()).withDescription(error.message());
         var details = new MetadataBuilder()
                 .addBinary(
                         "grpc-status-details-bin",
-                        ByteString.fromArrayUnsafe(problem.toStatus().toByteArray()));
+                        ByteString.fromArrayUnsafe(error.toStatus().toByteArray()));
         return new Trailers(status, details.build());
     }
 
     /**
      * Cancelling the rest of the request would reset the stream before its response is sent; so it is read and dropped.
      */
-    private CompletionStage<HttpResponse> rejected(HttpRequest request, HttpResponse response) {
+    private CompletionStage<HttpResponse> reject(HttpRequest request, HttpResponse response) {
         if (!(request.entity() instanceof HttpEntity.Strict)) {
             request.entity().getDataBytes().takeWithin(DRAIN_TIME).runWith(Sink.ignore(), materializer);
         }
         return CompletableFuture.completedFuture(response);
     }
 
-    /** Only writes: requests are read by {@link Rpc#read}. */
+    /** Only encodes: requests are decoded by {@link Rpc#decode}. */
     private enum MessageSerializer implements ProtobufSerializer<Message> {
         INSTANCE;
 

@@ -48,7 +48,7 @@ public record BatchService(
      */
     private static final int KEYS_AT_ONCE = 32;
 
-    CompletionStage<MultiGetResponse> multiGet(MultiGetRequest request, Call call) {
+    public CompletionStage<MultiGetResponse> multiGet(MultiGetRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
         checkKeys(request.getKeysList());
         var freshness =
@@ -56,7 +56,7 @@ public record BatchService(
         return new MultiRead(request.getKeysList(), table, freshness, call).run();
     }
 
-    CompletionStage<MultiSetResponse> multiSet(MultiSetRequest request, Call call) {
+    public CompletionStage<MultiSetResponse> multiSet(MultiSetRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         checks.count(request.getEntriesCount(), "entries");
         long total = 0;
@@ -102,7 +102,7 @@ public record BatchService(
                 });
     }
 
-    CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request, Call call) {
+    public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         checkKeys(request.getKeysList());
         var write = new MultiWrite();

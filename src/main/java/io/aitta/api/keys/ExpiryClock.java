@@ -27,7 +27,7 @@ public record ExpiryClock(PartitionAccess partitions) {
     }
 
     /** Serves {@code Kv.GetTime}. */
-    CompletionStage<GetTimeResponse> getTime(GetTimeRequest request) {
+    public CompletionStage<GetTimeResponse> getTime(GetTimeRequest request) {
         return CompletableFuture.completedFuture(GetTimeResponse.newBuilder()
                 .setNowMillis(partitions.nowMillis())
                 .build());

@@ -23,7 +23,7 @@ import java.util.function.BiFunction;
 
 /** Reads of one key. Each method throws {@link ApiException} if the request is invalid. */
 public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiryClock) {
-    PartitionRequest.Read<GetResponse> get(GetRequest request) {
+    public PartitionRequest.Read<GetResponse> get(GetRequest request) {
         return read(
                 request.getTable(),
                 request.getKey(),
@@ -33,7 +33,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
                 this::getResponse);
     }
 
-    PartitionRequest.Read<ExistsResponse> exists(ExistsRequest request) {
+    public PartitionRequest.Read<ExistsResponse> exists(ExistsRequest request) {
         return read(
                 request.getTable(),
                 request.getKey(),
@@ -47,7 +47,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
                         .build());
     }
 
-    PartitionRequest.Read<TimeToLiveResponse> timeToLive(TimeToLiveRequest request) {
+    public PartitionRequest.Read<TimeToLiveResponse> timeToLive(TimeToLiveRequest request) {
         return read(
                 request.getTable(),
                 request.getKey(),

@@ -42,7 +42,7 @@ public record Transactions(Routing routing, RequestValidator checks, ExpiryClock
             .build();
 
     /** @throws ApiException if the request is invalid */
-    PartitionRequest.Write<TransactionResponse> transaction(TransactionRequest request) {
+    public PartitionRequest.Write<TransactionResponse> transaction(TransactionRequest request) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         checks.transactionSize((long) request.getComparesCount()
                 + request.getThenOperationsCount()

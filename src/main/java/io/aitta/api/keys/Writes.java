@@ -47,7 +47,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
             .setDelete(DeleteOutcome.newBuilder().setNotApplied(true))
             .build();
 
-    PartitionRequest.Write<SetResponse> set(SetRequest request) {
+    public PartitionRequest.Write<SetResponse> set(SetRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         checks.value(request.getValue(), "value", to.table);
         long timeToLive =
@@ -66,7 +66,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
                 this::setResponse);
     }
 
-    PartitionRequest.Write<SetFieldsResponse> setFields(SetFieldsRequest request) {
+    public PartitionRequest.Write<SetFieldsResponse> setFields(SetFieldsRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         if (request.getFieldsCount() == 0 || !request.getFieldsList().stream().allMatch(HashField::hasValue)) {
             throw ApiException.inField(
@@ -92,7 +92,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
                         .build());
     }
 
-    PartitionRequest.Write<DeleteResponse> delete(DeleteRequest request) {
+    public PartitionRequest.Write<DeleteResponse> delete(DeleteRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         Condition condition =
                 request.hasCondition() ? checks.condition(request.getCondition(), "condition", to.table) : null;
@@ -102,7 +102,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
                 this::deleteResponse);
     }
 
-    PartitionRequest.Write<AppendResponse> append(AppendRequest request) {
+    public PartitionRequest.Write<AppendResponse> append(AppendRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         checks.value(request.getValue(), "value", to.table);
         return to.write(
@@ -120,7 +120,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
                         .build());
     }
 
-    PartitionRequest.Write<IncrementResponse> increment(IncrementRequest request) {
+    public PartitionRequest.Write<IncrementResponse> increment(IncrementRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         return to.write(
                 Operations.increment(
@@ -133,7 +133,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
                         .build());
     }
 
-    PartitionRequest.Write<ExpireResponse> expire(ExpireRequest request) {
+    public PartitionRequest.Write<ExpireResponse> expire(ExpireRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         checks.timeToLive(request.getTimeToLiveMillis(), "time_to_live_millis");
         return to.write(
@@ -146,7 +146,7 @@ public record Writes(Routing routing, RequestValidator checks, ExpiryClock expir
                         .build());
     }
 
-    PartitionRequest.Write<PersistResponse> persist(PersistRequest request) {
+    public PartitionRequest.Write<PersistResponse> persist(PersistRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         return to.write(
                 Operations.expire(request.getKey(), 0, to.stamp),

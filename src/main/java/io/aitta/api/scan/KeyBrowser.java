@@ -34,7 +34,7 @@ public final class KeyBrowser {
     }
 
     /** @throws ApiException if the request is invalid */
-    CompletionStage<BrowseKeysResponse> browseKeys(BrowseKeysRequest request, Call call) {
+    public CompletionStage<BrowseKeysResponse> browseKeys(BrowseKeysRequest request, Call call) {
         try {
             return scans.scanPage(scan(request), call).thenApply(KeyBrowser::shown);
         } catch (ApiException rejected) {

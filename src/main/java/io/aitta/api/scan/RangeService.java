@@ -40,7 +40,7 @@ import java.util.concurrent.CompletionStage;
 public record RangeService(PartitionAccess partitions, Routing routing, RequestValidator checks) {
     private static final String AGAIN = "send the same request again to do the rest";
 
-    CompletionStage<DeleteRangeResponse> deleteRange(DeleteRangeRequest request, Call call) {
+    public CompletionStage<DeleteRangeResponse> deleteRange(DeleteRangeRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         if (RangePart.isWhole(request.getRange())) {
             throw RangePart.bad("range", "an empty range is the whole table; use Flush to remove all of its keys");
@@ -58,14 +58,14 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
                         DeleteRangeResponse.newBuilder().setHeader(header).build());
     }
 
-    CompletionStage<FlushResponse> flush(FlushRequest request, Call call) {
+    public CompletionStage<FlushResponse> flush(FlushRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         return remove(KeySpan.ALL, table, 0, table.partitions() - 1, request.getHeader(), call)
                 .thenApply(
                         header -> FlushResponse.newBuilder().setHeader(header).build());
     }
 
-    CompletionStage<CountResponse> count(CountRequest request, Call call) {
+    public CompletionStage<CountResponse> count(CountRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
         RangePart part = RangePart.of(request.getRange(), table, checks.limits());
         var freshness =

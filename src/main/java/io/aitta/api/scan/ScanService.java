@@ -49,7 +49,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
     private static final int MAX_READS = 64;
 
     /** The deadline applies to each page. The client decides how long the whole stream may take. */
-    Source<ScanResponse, NotUsed> scan(ScanRequest request, Call call) {
+    public Source<ScanResponse, NotUsed> scan(ScanRequest request, Call call) {
         return Source.unfoldResourceAsync(
                 () -> {
                     try {
@@ -67,7 +67,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
     }
 
     /** One page; the response's cursor leads to the next. */
-    CompletionStage<ScanResponse> scanPage(ScanRequest request, Call call) {
+    public CompletionStage<ScanResponse> scanPage(ScanRequest request, Call call) {
         return new Scan(request, 0, call.memory()).page(limits.responseBytes(), call.deadlineNanos());
     }
 

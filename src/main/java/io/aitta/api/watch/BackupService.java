@@ -5,8 +5,9 @@ import io.aitta.api.Call;
 import io.aitta.api.ErrorReason;
 import io.aitta.api.Routing;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -19,9 +20,10 @@ import org.apache.pekko.stream.javadsl.Source;
  * is a stream of records. The next one is read when the client has taken the last, so only one is in memory. Throws
  * {@link ApiException}.
  */
-public record BackupService(PartitionAccess partitions, Routing routing) {
+public record BackupService(PartitionAccess partitions, Routing routing, Call call) implements Backup {
     /** The deadline applies to each record. The client decides how long the whole stream may take. */
-    Source<BackupRecord, NotUsed> readPartition(ReadPartitionRequest request, Call call) {
+    @Override
+    public Source<BackupRecord, NotUsed> readPartition(ReadPartitionRequest request) {
         var table = routing.now().table(request.getTable());
         // Unsigned: a negative number is larger than any partition count.
         if (Integer.compareUnsigned(request.getPartition(), table.partitions()) >= 0) {

@@ -31,7 +31,7 @@ public record WatchService(ChangeAccess changes, Routing routing, RequestValidat
      */
     record Watched(TableRoutes table, List<PartitionId> partitions, KeySpan span, Optional<WatchToken> from) {}
 
-    Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
+    public Source<WatchResponse, NotUsed> watch(WatchRequest request, Call call) {
         var table = routing.now().table(request.getTable());
         boolean isKey = request.hasKey();
         var name = isKey ? request.getKey() : request.getPrefix();

@@ -1,5 +1,6 @@
 package io.aitta.api.admin;
 
+import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.node.health.ClusterHealth.NodeState;
@@ -14,11 +15,13 @@ import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.proto.v1.Admin;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 
 /**
  * The admin services with a fake orchestrator, whose response a test sets. For tests of the servers in front of them.
@@ -28,13 +31,13 @@ public final class FakeAdmin {
     public final List<AdminCommand> ordered = new CopyOnWriteArrayList<>();
 
     public volatile OrchestratorReply response = new OrchestratorReply.Done(4, 0);
-    public final List<Object> implementations;
+    public final Function<Call, Admin> service;
 
     public FakeAdmin(TopologySource messages, PartitionAccess partitions, LimitSettings limits) {
         var nodes = new FakeNodes().with("n001", NodeState.UP);
         var view = TestViews.of(TopologyEncoderTest.cluster(3, Map.of("default", 16)));
-        implementations = new AdminServices(view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits)
-                .implementations(
+        service = new AdminServiceFactory(view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits)
+                .create(
                         (command, deadlineNanos) -> {
                             ordered.add(command);
                             if (response instanceof OrchestratorReply.Done

@@ -58,7 +58,8 @@ class GrpcServerTest {
                 new FakePartitions(),
                 new FakeChanges(),
                 new Routing(new FakeTopology()),
-                OpenServer.implementations(new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS)),
+                new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
+                OpenServer::httpService,
                 () -> true,
                 new Metrics(TestCalls.SETTINGS, Tracing.off(), "test"));
         Throwable failure = catchThrowable(() -> GrpcServer.open(

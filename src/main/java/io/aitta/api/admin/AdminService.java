@@ -1,0 +1,236 @@
+package io.aitta.api.admin;
+
+import io.aitta.api.Call;
+import io.aitta.proto.v1.AddReplicaRequest;
+import io.aitta.proto.v1.Admin;
+import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.AlterTableResponse;
+import io.aitta.proto.v1.CancelMigrationRequest;
+import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.CheckClusterRequest;
+import io.aitta.proto.v1.CheckClusterResponse;
+import io.aitta.proto.v1.CompareReplicasRequest;
+import io.aitta.proto.v1.CompareReplicasResponse;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.CreateTableResponse;
+import io.aitta.proto.v1.DescribeNodeRequest;
+import io.aitta.proto.v1.DescribeNodeResponse;
+import io.aitta.proto.v1.DescribePartitionRequest;
+import io.aitta.proto.v1.DescribePartitionResponse;
+import io.aitta.proto.v1.DescribeTableRequest;
+import io.aitta.proto.v1.DescribeTableResponse;
+import io.aitta.proto.v1.DiffTopologyRequest;
+import io.aitta.proto.v1.DiffTopologyResponse;
+import io.aitta.proto.v1.DrainNodeRequest;
+import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.DropTableResponse;
+import io.aitta.proto.v1.GetInfoRequest;
+import io.aitta.proto.v1.GetInfoResponse;
+import io.aitta.proto.v1.GetSlowLogRequest;
+import io.aitta.proto.v1.GetSlowLogResponse;
+import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.ListMigrationsRequest;
+import io.aitta.proto.v1.ListMigrationsResponse;
+import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.proto.v1.ListNodesResponse;
+import io.aitta.proto.v1.ListPartitionsRequest;
+import io.aitta.proto.v1.ListPartitionsResponse;
+import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.ListTablesResponse;
+import io.aitta.proto.v1.MigrateRequest;
+import io.aitta.proto.v1.MigrateResponse;
+import io.aitta.proto.v1.PauseBalancingRequest;
+import io.aitta.proto.v1.RebalanceRequest;
+import io.aitta.proto.v1.RebalanceResponse;
+import io.aitta.proto.v1.RecoverPartitionRequest;
+import io.aitta.proto.v1.RemoveNodeRequest;
+import io.aitta.proto.v1.RemoveNodeResponse;
+import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.SetNodeWeightRequest;
+import io.aitta.proto.v1.SetNodeZoneRequest;
+import io.aitta.proto.v1.SetTableLearnersRequest;
+import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.Topology;
+import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.proto.v1.TransferPrimaryResponse;
+import io.aitta.proto.v1.UndrainNodeRequest;
+import io.aitta.proto.v1.WatchTopologyRequest;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.NotUsed;
+import org.apache.pekko.stream.javadsl.Source;
+
+/**
+ * The Admin service for one call. Each method delegates to the class for its subject. If a request fails, the method
+ * throws an {@link io.aitta.api.ApiException}, or its stage fails with one.
+ */
+record AdminService(
+        TableService tables,
+        NodeService nodes,
+        ReplicaService replicas,
+        TopologyService topology,
+        TopologyWatch topologyWatch,
+        InfoService info,
+        CheckService checks,
+        ReplicaComparison comparison,
+        Call call)
+        implements Admin {
+    @Override
+    public CompletionStage<CreateTableResponse> createTable(CreateTableRequest request) {
+        return tables.createTable(request, call);
+    }
+
+    @Override
+    public CompletionStage<DropTableResponse> dropTable(DropTableRequest request) {
+        return tables.dropTable(request, call);
+    }
+
+    @Override
+    public CompletionStage<AlterTableResponse> alterTable(AlterTableRequest request) {
+        return tables.alterTable(request, call);
+    }
+
+    @Override
+    public CompletionStage<ListTablesResponse> listTables(ListTablesRequest request) {
+        return tables.listTables(request);
+    }
+
+    @Override
+    public CompletionStage<DescribeTableResponse> describeTable(DescribeTableRequest request) {
+        return tables.describeTable(request);
+    }
+
+    @Override
+    public CompletionStage<ListNodesResponse> listNodes(ListNodesRequest request) {
+        return nodes.listNodes(request);
+    }
+
+    @Override
+    public CompletionStage<ListPartitionsResponse> listPartitions(ListPartitionsRequest request) {
+        return replicas.listPartitions(request, call);
+    }
+
+    @Override
+    public CompletionStage<Topology> getTopology(GetTopologyRequest request) {
+        return topology.getTopology(request);
+    }
+
+    @Override
+    public CompletionStage<DiffTopologyResponse> diffTopology(DiffTopologyRequest request) {
+        return topology.diffTopology(request);
+    }
+
+    @Override
+    public Source<Topology, NotUsed> watchTopology(WatchTopologyRequest request) {
+        return topologyWatch.watchTopology(request);
+    }
+
+    @Override
+    public CompletionStage<DescribeNodeResponse> describeNode(DescribeNodeRequest request) {
+        return nodes.describeNode(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> drainNode(DrainNodeRequest request) {
+        return nodes.drainNode(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> undrainNode(UndrainNodeRequest request) {
+        return nodes.undrainNode(request, call);
+    }
+
+    @Override
+    public CompletionStage<RemoveNodeResponse> removeNode(RemoveNodeRequest request) {
+        return nodes.removeNode(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> setNodeWeight(SetNodeWeightRequest request) {
+        return nodes.setNodeWeight(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> setNodeZone(SetNodeZoneRequest request) {
+        return nodes.setNodeZone(request, call);
+    }
+
+    @Override
+    public CompletionStage<DescribePartitionResponse> describePartition(DescribePartitionRequest request) {
+        return replicas.describePartition(request, call);
+    }
+
+    @Override
+    public CompletionStage<RebalanceResponse> rebalance(RebalanceRequest request) {
+        return replicas.rebalance(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> pauseBalancing(PauseBalancingRequest request) {
+        return replicas.pauseBalancing(request, call);
+    }
+
+    @Override
+    public CompletionStage<MigrateResponse> migrate(MigrateRequest request) {
+        return replicas.migrate(request, call);
+    }
+
+    @Override
+    public CompletionStage<MigrateResponse> addReplica(AddReplicaRequest request) {
+        return replicas.addReplica(request, call);
+    }
+
+    @Override
+    public CompletionStage<MigrateResponse> removeReplica(RemoveReplicaRequest request) {
+        return replicas.removeReplica(request, call);
+    }
+
+    @Override
+    public CompletionStage<TransferPrimaryResponse> transferPrimary(TransferPrimaryRequest request) {
+        return replicas.transferPrimary(request, call);
+    }
+
+    @Override
+    public CompletionStage<ListMigrationsResponse> listMigrations(ListMigrationsRequest request) {
+        return replicas.listMigrations(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> cancelMigration(CancelMigrationRequest request) {
+        return replicas.cancelMigration(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> setTableReplicas(SetTableReplicasRequest request) {
+        return tables.setTableReplicas(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> setTableLearners(SetTableLearnersRequest request) {
+        return tables.setTableLearners(request, call);
+    }
+
+    @Override
+    public CompletionStage<ChangeResponse> recoverPartition(RecoverPartitionRequest request) {
+        return replicas.recoverPartition(request, call);
+    }
+
+    @Override
+    public CompletionStage<GetInfoResponse> getInfo(GetInfoRequest request) {
+        return info.getInfo(request, call);
+    }
+
+    @Override
+    public CompletionStage<GetSlowLogResponse> getSlowLog(GetSlowLogRequest request) {
+        return info.getSlowLog(request, call);
+    }
+
+    @Override
+    public CompletionStage<CheckClusterResponse> checkCluster(CheckClusterRequest request) {
+        return checks.checkCluster(request, call);
+    }
+
+    @Override
+    public CompletionStage<CompareReplicasResponse> compareReplicas(CompareReplicasRequest request) {
+        return comparison.compareReplicas(request, call);
+    }
+}

@@ -270,6 +270,7 @@ public final class MemoryBudget {
         // Guarded by this.
         private long bytes;
         private boolean isClosed;
+        private boolean hasReleaseAction;
 
         private Reservation(Account account) {
             this.account = account;
@@ -331,6 +332,7 @@ public final class MemoryBudget {
          */
         public synchronized void onRelease(Runnable action) {
             if (account != null) {
+                hasReleaseAction = true;
                 account.releaseActions.put(this, action);
                 if (isClosed || account.isClosed()) {
                     account.runReleaseAction(this);
@@ -344,7 +346,10 @@ public final class MemoryBudget {
             if (!isClosed) {
                 resize(0);
                 isClosed = true;
-                account.runReleaseAction(this);
+                // The lookup takes the identity hash of a locked object, for which the JVM inflates its monitor.
+                if (hasReleaseAction) {
+                    account.runReleaseAction(this);
+                }
             }
         }
     }

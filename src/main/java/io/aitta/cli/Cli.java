@@ -8,8 +8,8 @@ import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ResultStream;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.ListNodesRequest;
@@ -171,7 +171,7 @@ final class Cli implements AutoCloseable {
     }
 
     private static String noPath(InvalidPathException e) {
-        return Values.quoted(e.getInput()) + " cannot be the name of a file";
+        return Text.quote(e.getInput()) + " cannot be the name of a file";
     }
 
     private void use(String table) {
@@ -305,10 +305,10 @@ final class Cli implements AutoCloseable {
         }
         if (similar.isEmpty()) {
             String dashes = e.isUnknownOption() ? " (put -- before a key or value that begins with '-')" : "";
-            return what + Values.quoted(word) + dashes + seeHelp;
+            return what + Text.quote(word) + dashes + seeHelp;
         }
-        return what + Values.quoted(word) + "; did you mean "
-                + similar.stream().map(Values::quoted).collect(Collectors.joining(" or ")) + "?";
+        return what + Text.quote(word) + "; did you mean "
+                + similar.stream().map(Text::quote).collect(Collectors.joining(" or ")) + "?";
     }
 
     @Override

@@ -1,8 +1,18 @@
 package io.aitta.cli;
 
+import com.google.protobuf.Descriptors.Descriptor;
+import com.google.protobuf.Descriptors.EnumValueDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Descriptors.FieldDescriptor.JavaType;
+import io.aitta.cli.command.JsonResponse;
+import io.aitta.proto.v1.AdminProto;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
@@ -12,7 +22,7 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 
 /**
  * The layout of {@code --help}. In a command's annotation, each element of the description is a paragraph, the footer's
- * heading describes the JSON output, and the footer has the examples.
+ * heading describes the JSON output as far as {@link JsonResponse} does not, and the footer has the examples.
  */
 final class HelpFormat {
     private static final int WIDTH = 100;
@@ -45,12 +55,58 @@ final class HelpFormat {
             usage.commandListHeading("%nCommands:%n");
         }
         if (command.getCommand() instanceof Callable) {
-            String json = usage.footerHeading().isEmpty()
-                    ? ""
-                    : "\n" + usage.footerHeading().strip() + "\n";
-            usage.footer((json + "\nExamples:\n" + String.join("\n", usage.footer())).split("\n"));
-            usage.footerHeading("");
+            usage.sectionMap().put(UsageMessageSpec.SECTION_KEY_FOOTER_HEADING, help -> json(help) + "\nExamples:\n");
         }
+    }
+
+    private static String json(Help help) {
+        String notes = help.commandSpec().usageMessage().footerHeading().strip();
+        JsonResponse response = help.commandSpec().userObject().getClass().getAnnotation(JsonResponse.class);
+        String text = (response == null ? "" : schema(help, response)) + (notes.isEmpty() ? "" : notes + "\n");
+        return text.isEmpty() ? "" : "\n" + text;
+    }
+
+    /** Lists the fields of the responses and of the types in them, from admin.proto, so the list cannot go stale. */
+    private static String schema(Help help, JsonResponse response) {
+        List<String> names =
+                Stream.of(response.value()).map(Class::getSimpleName).toList();
+        var types = new LinkedHashMap<String, String>();
+        names.forEach(name -> collect(AdminProto.getDescriptor().findMessageTypeByName(name), types));
+        int longest = types.keySet().stream().mapToInt(String::length).max().orElseThrow();
+        Help.TextTable table = twoColumns(help, longest + 4);
+        types.forEach(table::addRowValues);
+        return "JSON: " + String.join(" or ", names) + ", as in the HTTP API; 64-bit integers are strings\n" + table;
+    }
+
+    private static void collect(Descriptor message, Map<String, String> types) {
+        if (types.putIfAbsent(message.getName(), join(message.getFields(), HelpFormat::field)) != null) {
+            return;
+        }
+        for (FieldDescriptor field : message.getFields()) {
+            if (field.getJavaType() == JavaType.ENUM) {
+                var constants = field.getEnumType().getValues();
+                types.put(field.getEnumType().getName(), join(constants, EnumValueDescriptor::getName));
+            } else if (field.getJavaType() == JavaType.MESSAGE && !field.isMapField()) {
+                collect(field.getMessageType(), types);
+            }
+        }
+    }
+
+    private static String field(FieldDescriptor field) {
+        if (field.isMapField()) {
+            return field.getName() + ":{..}";
+        }
+        String type =
+                switch (field.getJavaType()) {
+                    case MESSAGE -> field.getMessageType().getName();
+                    case ENUM -> field.getEnumType().getName();
+                    default -> field.isRepeated() ? ".." : "";
+                };
+        return field.getName() + (type.isEmpty() ? "" : field.isRepeated() ? ":[" + type + "]" : ":" + type);
+    }
+
+    private static <T> String join(List<T> items, Function<T, String> text) {
+        return items.stream().map(text).collect(Collectors.joining(", "));
     }
 
     private static String commandsByGroup(Help help) {

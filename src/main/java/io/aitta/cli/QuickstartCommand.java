@@ -6,13 +6,13 @@ import io.aitta.cli.command.ConnectionSecurity;
 import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.ValueFiles;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.node.CdsArchive;
 import io.aitta.cli.node.HugePages;
 import io.aitta.cli.node.Jvm;
 import io.aitta.cli.node.LocalCluster;
 import io.aitta.cli.node.NodePlan;
 import io.aitta.cli.node.ServeCommand;
+import io.aitta.cli.text.Text;
 import io.aitta.client.Endpoint;
 import io.aitta.node.config.DataDirectory;
 import java.io.IOException;
@@ -90,7 +90,7 @@ final class QuickstartCommand extends CliCommand {
         int status;
         try (var cluster = new LocalCluster(plans, () -> removeIfTemporary(data))) {
             long begin = System.nanoTime();
-            io().err().println("starting " + Values.counted(nodes, "node") + " ...");
+            io().err().println("starting " + Text.count(nodes, "node") + " ...");
             cluster.start(node -> nodeCommand(archive, node.equals(plans.get(0))));
             cluster.awaitReady(READY_LIMIT);
             String endpoints =
@@ -128,7 +128,7 @@ final class QuickstartCommand extends CliCommand {
                 .printf(
                         Locale.ROOT,
                         "%s ready in %.1f s; data in %s%s%n",
-                        Values.counted(nodes, "node"),
+                        Text.count(nodes, "node"),
                         seconds,
                         data,
                         removed);

@@ -3,7 +3,7 @@ package io.aitta.cli;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
-import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Text;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -63,7 +63,7 @@ final class ReplCommands {
             for (String word : words) {
                 CommandLine next = command.getSubcommands().get(word);
                 if (next == null) {
-                    throw CommandException.badInput("there is no command " + Values.quoted(String.join(" ", words))
+                    throw CommandException.badInput("there is no command " + Text.quote(String.join(" ", words))
                             + "; 'aitta help' lists them");
                 }
                 command = next;
@@ -99,7 +99,7 @@ final class ReplCommands {
         public Integer call() {
             if (!shell.equals("bash") && !shell.equals("zsh")) {
                 throw CommandException.badInput(
-                        "there is a script for bash and for zsh, not for " + Values.quoted(shell));
+                        "there is a script for bash and for zsh, not for " + Text.quote(shell));
             }
             // One script for both shells: it finds out which one reads it.
             printText(AutoComplete.bash(spec.root().name(), spec.root().commandLine()));

@@ -62,8 +62,7 @@ class HelpTest {
     @ParameterizedTest
     @MethodSource("commands")
     void saysWhatItsJsonIs(CommandLine command) {
-        assertThat(String.join("\n", command.getCommandSpec().usageMessage().footer())
-                        .contains("\nJSON: "))
+        assertThat(command.getUsageMessage().contains("\nJSON: "))
                 .isEqualTo(!WITHOUT_JSON.contains(command.getCommandName()));
     }
 
@@ -87,6 +86,12 @@ class HelpTest {
     }
 
     @Test
+    void listsTheFieldsOfAResponseAndOfTheTypesInIt() {
+        assertThat(new Shell("127.0.0.1:1").run("node", "list", "--help").out())
+                .contains("\nJSON: ListNodesResponse, ", "  epoch, nodes:[Node], minority_warning\n", "NODE_STATE_UP");
+    }
+
+    @Test
     void listsEveryCommandOnceUnderAHeading() {
         String help = new Shell("127.0.0.1:1").run("--help").out();
         try (var cli = new Cli(io())) {
@@ -107,10 +112,8 @@ class HelpTest {
 
     /** Returns the example lines of a command's help. A line that is continued with a backslash counts as one line. */
     private static List<String> examples(CommandLine command) {
-        String footer =
-                String.join("\n", command.getCommandSpec().usageMessage().footer());
-        String after = footer.substring(footer.indexOf("Examples:") + "Examples:".length());
-        return after.replaceAll("\\\\\n\\s*", "")
+        return String.join("\n", command.getCommandSpec().usageMessage().footer())
+                .replaceAll("\\\\\n\\s*", "")
                 .lines()
                 .filter(line -> !line.isBlank())
                 .toList();

@@ -8,10 +8,10 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
 import io.aitta.cli.tools.backup.BackupCreator;
 import io.aitta.cli.tools.backup.BackupDirectory;
@@ -121,7 +121,7 @@ final class BackupCommand extends CommandGroup {
             String what = made.holdsAllData() ? "keys" : "keys and changes";
             return respond(
                     "backup " + made.number() + " of "
-                            + Values.counted(made.tables().size(), "table") + ": " + made.events()
+                            + Text.count(made.tables().size(), "table") + ": " + made.events()
                             + " "
                             + what + ", " + ByteSizes.about(made.bytes()) + ", all written before "
                             + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.shown(took),
@@ -151,18 +151,18 @@ final class BackupCommand extends CommandGroup {
             var report = new BackupVerifier(place, bytes -> progress.update(++files[0], bytes, 0, 0)).run();
             progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
-                throw CommandException.badInput("no complete backup found in " + Values.quoted(directory.toString()));
+                throw CommandException.badInput("no complete backup found in " + Text.quote(directory.toString()));
             }
             var interrupted = place.interrupted();
             interrupted.ifPresent(partial ->
-                    complain(Values.quoted(partial.toString()) + " is an unfinished backup and cannot be restored"));
+                    complain(Text.quote(partial.toString()) + " is an unfinished backup and cannot be restored"));
             report.problems().forEach(this::complain);
             respond(
-                    Values.counted(report.backups(), "backup") + ", " + Values.counted(report.files(), "file") + ", "
+                    Text.count(report.backups(), "backup") + ", " + Text.count(report.files(), "file") + ", "
                             + ByteSizes.about(report.bytes()) + ": "
                             + (report.problems().isEmpty()
                                     ? "no corruption found"
-                                    : Values.counted(report.problems().size(), "problem")),
+                                    : Text.count(report.problems().size(), "problem")),
                     () -> Json.of(report).put("interrupted", interrupted.isPresent()));
             return report.problems().isEmpty() ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         }
@@ -215,7 +215,7 @@ final class BackupCommand extends CommandGroup {
             if (numbers.isEmpty() || number != null && !numbers.contains(number)) {
                 throw CommandException.notFound(
                         "there is no " + (number == null ? "complete backup" : "backup " + number) + " in "
-                                + Values.quoted(directory.toString()));
+                                + Text.quote(directory.toString()));
             }
             return describe(place.manifest(number != null ? number : numbers.get(numbers.size() - 1)));
         }

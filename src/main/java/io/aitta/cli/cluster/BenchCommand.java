@@ -8,10 +8,10 @@ import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.keys.ReadMixin;
 import io.aitta.cli.keys.WriteMixin;
 import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.bench.Bench;
 import io.aitta.cli.tools.bench.BenchPlan;
 import io.aitta.cli.tools.bench.BenchReport;
@@ -246,7 +246,7 @@ final class BenchCommand extends CliCommand {
 
     private static CommandException oneOf(String option, String word, List<String> right) {
         return CommandException.badInput(
-                option + " is one of " + String.join(", ", right) + ", not " + Values.quoted(word));
+                option + " is one of " + String.join(", ", right) + ", not " + Text.quote(word));
     }
 
     // ---- the table
@@ -275,7 +275,7 @@ final class BenchCommand extends CliCommand {
 
     private void sameAs(String option, Integer wanted, int actual) {
         if (wanted != null && wanted != actual) {
-            throw CommandException.badInput(option + " is " + wanted + ", but table " + Values.quoted(tableName())
+            throw CommandException.badInput(option + " is " + wanted + ", but table " + Text.quote(tableName())
                     + " exists already and has " + actual + "; drop it, or name another with -t");
         }
     }

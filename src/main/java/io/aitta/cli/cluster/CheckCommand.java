@@ -1,14 +1,13 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.text.Json.word;
-
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.ProgressMixin;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
@@ -19,7 +18,6 @@ import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.ComparisonResult;
 import io.aitta.proto.v1.ListTablesRequest;
-import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.proto.v1.Table;
 import java.util.ArrayList;
@@ -45,18 +43,15 @@ import picocli.CommandLine.Option;
                     + "clients go on. Replicas are read one after the other, limited by "
                     + "aitta.replica.snapshot-bandwidth. The exit code is 1 if replicas differ or cannot be compared."
         },
-        footerHeading =
-                """
-        JSON: {"verdict","epoch","partitions","replicas","findings":[{"severity","check","message",..}],
-              "findings_left_out","nodes":[{"node","responded","epoch","clock_ahead_millis","disks":[..]}]}
-              with --deep also "deep":{"partitions","equal","different","not_compared","problems":[..]}
-        """,
+        footerHeading = "--deep adds \"deep\":{\"partitions\",\"equal\",\"different\",\"not_compared\",\"problems\":[..]}. A problem is a\n"
+                + "CompareReplicasResponse with \"table\" and \"partition\".",
         footer = {
             "  aitta check",
             "  aitta check --deep",
             "  aitta -t users check --deep           only the replicas of one table are compared",
             "  aitta -o json check | jq -r '.findings[].message'"
         })
+@JsonResponse(CheckClusterResponse.class)
 final class CheckCommand extends CliCommand {
     @Option(names = "--deep", description = "Also compare the data of all replicas.")
     private boolean deep;
@@ -71,23 +66,19 @@ final class CheckCommand extends CliCommand {
                 admin -> admin.checkCluster(CheckClusterRequest.getDefaultInstance()),
                 report -> report.getFindingsList().stream()
                         .anyMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_MINORITY));
+        boolean isHealthy = check.getVerdict() == CheckVerdict.CHECK_VERDICT_HEALTHY;
+        if (!deep) {
+            print(check, CheckCommand::text);
+            return isHealthy ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+        }
         if (!json()) {
+            // The comparison takes long, so the verdict is shown first.
             printText(text(check));
             io().out().flush();
         }
-        List<Compared> compared = deep ? compareAll() : List.of();
-        if (json()) {
-            ObjectNode json = json(check);
-            if (deep) {
-                json.set("deep", deepJson(compared));
-            }
-            printJson(json);
-        } else if (deep) {
-            printText(deepText(compared));
-        }
-        boolean isHealthy = check.getVerdict() == CheckVerdict.CHECK_VERDICT_HEALTHY
-                && compared.stream().allMatch(Compared::isEqual);
-        return isHealthy ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+        List<Compared> compared = compareAll();
+        print(() -> deepText(compared), () -> Json.of(check).set("deep", deepJson(compared)));
+        return isHealthy && compared.stream().allMatch(Compared::isEqual) ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
     }
 
     /** The result of comparing the replicas of one partition. */
@@ -103,7 +94,7 @@ final class CheckCommand extends CliCommand {
                 .toList();
         if (tables.isEmpty()) {
             throw CommandException.notFound(
-                    "there is no table " + Values.quoted(namedTable().orElse("")));
+                    "there is no table " + Text.quote(namedTable().orElse("")));
         }
         int all = tables.stream().mapToInt(Table::getPartitions).sum();
         var compared = new ArrayList<Compared>(all);
@@ -131,13 +122,13 @@ final class CheckCommand extends CliCommand {
     }
 
     private static String text(CheckClusterResponse check) {
-        var text = new StringBuilder(word(check.getVerdict()) + ": " + check.getNodesCount() + " nodes, "
+        var text = new StringBuilder(Text.label(check.getVerdict()) + ": " + check.getNodesCount() + " nodes, "
                 + check.getPartitions() + " partitions, " + check.getReplicas() + " replicas, epoch "
                 + check.getEpoch() + "\n");
         if (check.getFindingsCount() > 0) {
             text.append(new TextTable<CheckFinding>()
                     .column("SEVERITY", CheckCommand::severity)
-                    .column("CHECK", finding -> word(finding.getKind()))
+                    .column("CHECK", CheckFinding::getKind)
                     .column("WHAT", CheckFinding::getMessage)
                     .of(check.getFindingsList()));
         }
@@ -147,31 +138,8 @@ final class CheckCommand extends CliCommand {
         return text.toString();
     }
 
-    private static ObjectNode json(CheckClusterResponse check) {
-        ObjectNode json = Json.of(check);
-        json.set("findings", Json.array(check.getFindingsList(), CheckCommand::json));
-        json.set("nodes", Json.array(check.getNodesList(), CheckCommand::json));
-        return json;
-    }
-
-    private static ObjectNode json(CheckFinding finding) {
-        ObjectNode json = Json.object().put("severity", severity(finding)).put("check", word(finding.getKind()));
-        if (!finding.getNode().isEmpty()) {
-            json.put("node", finding.getNode());
-        }
-        if (finding.hasPartition()) {
-            json.put("table", finding.getTable()).put("partition", finding.getPartition());
-        }
-        return json.put("message", finding.getMessage());
-    }
-
-    private static ObjectNode json(NodeVitals node) {
-        String response = ",epoch,clock_ahead_millis,clock_uncertainty_millis,disks";
-        return Json.of(node, "node,responded" + (node.getResponded() ? response : ""));
-    }
-
     private static String severity(CheckFinding finding) {
-        return finding.getSeverity() == CheckVerdict.CHECK_VERDICT_HEALTHY ? "note" : word(finding.getSeverity());
+        return finding.getSeverity() == CheckVerdict.CHECK_VERDICT_HEALTHY ? "note" : Text.label(finding.getSeverity());
     }
 
     // ---- replicas compared --------------------------------------------------------------------------------------
@@ -211,7 +179,7 @@ final class CheckCommand extends CliCommand {
         return Json.object()
                 .put("table", one.table())
                 .put("partition", one.partition())
-                .setAll(Json.of(one.response(), "result,log_index,replicas"));
+                .setAll(Json.of(one.response()));
     }
 
     private static long with(List<Compared> compared, ComparisonResult result) {

@@ -1,9 +1,10 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandException;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
-import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Text;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.Node;
@@ -24,7 +25,7 @@ final class DrainCommands {
         boolean wait = waiting.isGiven();
         if (replacement.filter(node::equals).isPresent()) {
             throw CommandException.badInput(
-                    "node " + Values.quoted(node) + " cannot replace itself; name another node");
+                    "node " + Text.quote(node) + " cannot replace itself; name another node");
         }
         ChangeResponse response = start(command, node, replacement.orElse(""));
         if (wait) {
@@ -83,12 +84,12 @@ final class DrainCommands {
                         + "command is rejected if the other nodes cannot take all replicas.",
                 "A restart needs no drain: see docs/ORCHESTRATION.md."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = {
                 "  aitta node drain n2",
                 "  aitta node drain n2 --wait && aitta node remove n2",
                 "  aitta node drain n2 --replacement n5 --wait --within 2h"
             })
+    @JsonResponse(ChangeResponse.class)
     static final class NodeDrainCommand extends AdminCliCommand.OfNode {
         @Option(
                 names = "--replacement",
@@ -112,8 +113,8 @@ final class DrainCommands {
                 "This is the same as 'aitta node drain OLD --replacement NEW'. OLD stays in the cluster, "
                         + "without replicas, until it is removed."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = "  aitta node replace n2 n5 --wait && aitta node remove n2")
+    @JsonResponse(ChangeResponse.class)
     static final class NodeReplaceCommand extends AdminCliCommand {
         @Parameters(index = "0", paramLabel = "OLD", description = "The node that loses its replicas.")
         private String old;

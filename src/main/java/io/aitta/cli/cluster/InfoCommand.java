@@ -1,8 +1,7 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.text.Json.word;
-
 import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.TextTable;
@@ -28,19 +27,9 @@ import picocli.CommandLine.Option;
                     + "lag is in log entries.",
             "--table prints only one table, --node only one node."
         },
-        footerHeading =
-                """
-        JSON: {"epoch","wall_time_millis","traffic":{"reads_per_second","writes_per_second",
-               "failures_per_second","read_p50_millis","read_p99_millis","write_p50_millis","write_p99_millis"},
-               "tables":[{"table","partitions","replicas_wanted","traffic":{..},"store_bytes",
-               "without_primary","under_replicated","replicas_down","max_lag"}],
-               "nodes":[{"node","state","responded","primaries","secondaries","learners","traffic":{..},
-               "keys_read_per_second","operations_per_second","store_bytes","journal_bytes","disk_bytes",
-               "disk_free_bytes","uptime_millis","replicas_down","max_lag","requests_in_flight",
-               "tables":[{"table","traffic":{..},"store_bytes"}]}],"minority_warning"};
-               with --follow a line for each poll
-        """,
+        footerHeading = "With --follow, a line is printed for each change.",
         footer = {"  aitta info", "  aitta info --follow", "  aitta -o json info | jq '.traffic.writes_per_second'"})
+@JsonResponse(GetInfoResponse.class)
 final class InfoCommand extends AdminCliCommand {
     @Option(names = "--node", paramLabel = "NODE", description = "Only this node.")
     private String node;
@@ -77,7 +66,7 @@ final class InfoCommand extends AdminCliCommand {
                 .of(info.getTablesList());
         String nodes = new TextTable<NodeStatus>()
                 .column("NODE", NodeStatus::getNode)
-                .column("STATE", node -> word(node.getState()))
+                .column("STATE", NodeStatus::getState)
                 .column("READS/S", responded(node -> rate(node.getTraffic().getReadsPerSecond())))
                 .column("WRITES/S", responded(node -> rate(node.getTraffic().getWritesPerSecond())))
                 .column("FAILED/S", responded(node -> rate(node.getTraffic().getFailuresPerSecond())))

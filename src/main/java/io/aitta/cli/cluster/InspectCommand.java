@@ -6,8 +6,8 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
 import io.aitta.cli.tools.inspect.BinlogReport;
 import io.aitta.cli.tools.inspect.Defect;
@@ -115,7 +115,7 @@ final class InspectCommand extends CommandGroup {
             if (partition != null
                     && found.reports().isEmpty()
                     && found.problems().isEmpty()) {
-                throw CommandException.notFound("there is no binlog of a partition " + Values.quoted(partition));
+                throw CommandException.notFound("there is no binlog of a partition " + Text.quote(partition));
             }
             var problems = new ArrayList<>(found.problems());
             found.reports().forEach(report -> problems.addAll(report.problems()));

@@ -1,6 +1,8 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.JsonResponse;
+import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.MigrateResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -22,8 +24,8 @@ final class MetaCommand extends CommandGroup {
                         + "majority, clients can read and write, but tables and nodes cannot be changed, and replicas "
                         + "cannot move."
             },
-            footerHeading = "JSON: {\"epoch\",\"partition\":{..},\"migration\":{..}|null}, as in 'partition describe'",
             footer = "  aitta meta list")
+    @JsonResponse(DescribePartitionResponse.class)
     static final class ListCommand extends AdminCliCommand {
         @Override
         int execute() {
@@ -38,7 +40,6 @@ final class MetaCommand extends CommandGroup {
                 "This is the same as 'aitta add-replica _meta 0 NODE'. The cluster itself uses three such "
                         + "nodes, and replaces those that are lost. For five, use 'aitta table set-replicas _meta 5'."
             },
-            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
             footer = "  aitta meta add n4 --wait")
     static final class AddCommand extends MoveCommands.OneMove {
         @Parameters(paramLabel = "NODE", description = "The node.")
@@ -56,7 +57,6 @@ final class MetaCommand extends CommandGroup {
                 "Removes the topology from a node.",
                 "This is the same as 'aitta remove-replica _meta 0 NODE'. The node stays in the cluster."
             },
-            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
             footer = "  aitta meta remove n1 --wait")
     static final class RemoveCommand extends MoveCommands.OneMove {
         @Parameters(paramLabel = "NODE", description = "The node.")

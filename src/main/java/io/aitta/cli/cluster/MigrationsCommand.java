@@ -3,6 +3,7 @@ package io.aitta.cli.cluster;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.ProgressDisplay;
@@ -22,21 +23,15 @@ import picocli.CommandLine.Option;
                     + "and rolling back (the move is being cancelled); at the end done, cancelled or failed. With "
                     + "--table, only the moves of that table are listed."
         },
-        footerHeading =
-                """
-        JSON: {"epoch","migrations":[{"id","table","partition","from","to","learner","cause":"repair"|
-               "manual"|"fill"|"drain"|"excess"|"zone"|"balance","phase":"waiting"|"snapshot"|
-               "catching_up"|"slowing_down"|"primary_transfer"|"leaving"|"rolling_back"|"done"|"cancelled"|
-               "failed","percent","lag","received_bytes","snapshot_bytes","message","started_millis",
-               "ended_millis"}],"planned","balancing_paused","space_shortages":[..]}; from is "" if a
-               replica is added, to if one is removed; with --follow a line for each change
-        """,
+        footerHeading = "\"from\" is empty if a replica is added, and \"to\" if one is removed.\n"
+                + "With --follow, a line is printed for each change.",
         footer = {
             "  aitta migrations",
             "  aitta migrations --all",
             "  aitta migrations --follow --until-done",
             "  aitta -o json migrations | jq '.migrations | length'"
         })
+@JsonResponse(ListMigrationsResponse.class)
 final class MigrationsCommand extends AdminCliCommand {
     @Option(names = "--all", description = "Also list moves that have ended, at most the last 100.")
     private boolean all;

@@ -2,19 +2,21 @@ package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Durations;
-import io.aitta.cli.text.Json;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
+import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.MigrateRequest;
 import io.aitta.proto.v1.MigrateResponse;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.proto.v1.TransferPrimaryResponse;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -27,6 +29,7 @@ final class MoveCommands {
     private MoveCommands() {}
 
     /** The base of all commands that start one migration. */
+    @JsonResponse(MigrateResponse.class)
     abstract static class OneMove extends AdminCliCommand {
         @Mixin
         EpochMixin epoch;
@@ -120,7 +123,6 @@ final class MoveCommands {
                 "Automatic balancing does not undo this; 'aitta rebalance' can. If the table is named "
                         + "'cancel', put '--' before it."
             },
-            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
             footer = {
                 "  aitta migrate users 3 n1 n4",
                 "  aitta migrate users 3 n1 n4 --wait --within 10m",
@@ -172,8 +174,8 @@ final class MoveCommands {
                             + "balancing or undrain the node. The command is rejected with MOVE_NOT_CANCELLABLE if the move "
                             + "has ended or is almost complete. If there is no such move, the exit code is 1."
                 },
-                footerHeading = "JSON: {\"epoch\"}",
                 footer = "  aitta migrate cancel 17")
+        @JsonResponse(ChangeResponse.class)
         static final class CancelCommand extends AdminCliCommand {
             @Parameters(paramLabel = "ID", description = "The id of the move, as 'aitta migrations' prints it.")
             private long id;
@@ -193,7 +195,6 @@ final class MoveCommands {
                 "The partition keeps this number of replicas until 'aitta table set-replicas'. The copy is "
                         + "made in the background."
             },
-            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
             footer = {"  aitta add-replica users 3 n4 --wait", "  aitta add-replica users 3 n5 --learner"})
     static final class AddReplicaCommand extends OneReplica {
         @Parameters(index = "2", paramLabel = "NODE", description = "The node that gets the replica.")
@@ -218,7 +219,6 @@ final class MoveCommands {
                         + "replica is the primary, another one takes over first. The command is rejected with "
                         + "QUORUM_AT_RISK if the partition would depend on a node that is down."
             },
-            footerHeading = "JSON: {\"epoch\",\"migration\":{..}}, as in 'migrations'",
             footer = "  aitta remove-replica users 3 n4 --wait")
     static final class RemoveReplicaCommand extends OneReplica {
         @Parameters(index = "2", paramLabel = "NODE", description = "The node that loses the replica.")
@@ -238,8 +238,8 @@ final class MoveCommands {
                         + "primary again after a failover. If the transfer takes longer than --timeout, the exit code "
                         + "is 1 and the transfer goes on."
             },
-            footerHeading = "JSON: {\"epoch\",\"done\"}",
             footer = "  aitta transfer-primary users 3 n2")
+    @JsonResponse(TransferPrimaryResponse.class)
     static final class TransferPrimaryCommand extends AdminCliCommand.OfPartition {
         @Parameters(
                 index = "2",
@@ -258,7 +258,7 @@ final class MoveCommands {
                 String what = "node " + node + " is primary of " + table + "/" + partition;
                 return respond(what + ", epoch " + response.getEpoch(), response);
             }
-            print(() -> "", () -> Json.of(response));
+            print(response, unused -> "");
             throw CommandException.notFound("not done within " + Durations.shown(common().timeout())
                     + ", but the transfer continues; 'aitta partition describe " + table + " " + partition
                     + "' shows its progress");

@@ -52,7 +52,7 @@ final class MovesProgress {
     }
 
     private boolean hasAdvanced(Migration migration) {
-        String step = MovesReport.phase(migration) + migration.getPercent() / 10 + migration.getMessage();
+        String step = migration.getPhase() + " " + migration.getPercent() / 10 + migration.getMessage();
         return !step.equals(steps.put(migration.getId(), step));
     }
 

@@ -1,11 +1,9 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.text.Json.word;
-
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.ProgressDisplay;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.Migration;
@@ -50,7 +48,7 @@ final class MovesReport {
     /** Returns the number of migrations, in one line. */
     static String summary(ListMigrationsResponse response) {
         int inProgress = inProgress(response.getMigrationsList()).size();
-        return (inProgress == 0 ? "nothing is being moved" : Values.counted(inProgress, "move") + " in progress")
+        return (inProgress == 0 ? "nothing is being moved" : Text.count(inProgress, "move") + " in progress")
                 + (response.getPlanned() > 0 ? ", " + response.getPlanned() + " more planned" : "")
                 + (response.hasPlanned() ? "" : ", and planned moves are unknown")
                 + (response.getBalancingPaused() ? "; balancing is paused" : "")
@@ -65,7 +63,7 @@ final class MovesReport {
     /** Returns the table of running migrations, with their progress. */
     static String progress(List<Migration> migrations) {
         return described()
-                        .column("PHASE", MovesReport::phase)
+                        .column("PHASE", Migration::getPhase)
                         .column("DONE", MovesReport::bar)
                         .column("LAG", Migration::getLag)
                         .column("COPIED", MovesReport::copied)
@@ -76,7 +74,7 @@ final class MovesReport {
     /** Returns the table of migrations that have ended. */
     static String results(List<Migration> migrations) {
         return described()
-                        .column("RESULT", MovesReport::phase)
+                        .column("RESULT", Migration::getPhase)
                         .column("STARTED (UTC)", migration -> when(migration.getStartedMillis()))
                         .column("TOOK", MovesReport::took)
                         .of(migrations)
@@ -88,7 +86,7 @@ final class MovesReport {
                 .column("ID", Migration::getId)
                 .column("PARTITION", MovesReport::partition)
                 .column("MOVE", MovesReport::move)
-                .column("CAUSE", migration -> word(migration.getCause()));
+                .column("CAUSE", Migration::getCause);
     }
 
     private static String messages(List<Migration> migrations) {
@@ -101,7 +99,7 @@ final class MovesReport {
     /** Returns the current state of one migration in one line. */
     static String line(Migration migration) {
         var line = new StringBuilder("move " + migration.getId() + ": " + partition(migration) + " " + move(migration)
-                + " (" + word(migration.getCause()) + ") " + phase(migration));
+                + " (" + Text.label(migration.getCause()) + ") " + Text.label(migration.getPhase()));
         if (isOver(migration)) {
             line.append(" after ").append(took(migration));
         } else {
@@ -135,10 +133,6 @@ final class MovesReport {
         return to.isEmpty() ? "-" + from : from + " -> " + target;
     }
 
-    static String phase(Migration migration) {
-        return word(migration.getPhase()).replace('_', ' ');
-    }
-
     private static String bar(Migration migration) {
         return ProgressDisplay.bar(migration.getPercent(), BAR);
     }
@@ -166,7 +160,7 @@ final class MovesReport {
                 : new TextTable<PlannedMove>()
                         .column("PARTITION", move -> move.getTable() + "/" + move.getPartition())
                         .column("MOVE", move -> move(move.getFrom(), move.getTo(), move.getLearner()))
-                        .column("CAUSE", move -> word(move.getCause()))
+                        .column("CAUSE", PlannedMove::getCause)
                         .of(plan.getMovesList());
     }
 }

@@ -3,7 +3,9 @@ package io.aitta.cli.cluster;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
+import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribeNodeResponse;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListNodesResponse;
@@ -42,18 +44,12 @@ final class NodeCommand extends CommandGroup {
                         + "names, JSON does not. A fault of a node, such as a slow disk, is described below the list.",
                 "'aitta info' and 'aitta node describe' print the load."
             },
-            footerHeading =
-                    """
-            JSON: {"epoch","nodes":[{"id","state":"up"|"unreachable"|"down"|"joining"|"draining"|
-                   "removed","zone","weight","grpc_endpoint","cluster_endpoint","http_endpoint",
-                   "primaries","secondaries","learners","draining","lost","replaced_by","fault",
-                   "fault_message"}],"minority_warning"}
-            """,
             footer = {
                 "  aitta node list",
                 "  aitta node list --follow",
-                "  aitta -o json node list | jq -r '.nodes[] | select(.state == \"up\") | .id'"
+                "  aitta -o json node list | jq -r '.nodes[] | select(.state == \"NODE_STATE_UP\") | .id'"
             })
+    @JsonResponse(ListNodesResponse.class)
     static final class ListCommand extends CliCommand {
         @Mixin
         private FollowMixin follow;
@@ -82,14 +78,9 @@ final class NodeCommand extends CommandGroup {
                 "Prints the state, load, replicas and moves of a node.",
                 "The node itself reports the load, of the last 10 s, and the state of its replicas."
             },
-            footerHeading =
-                    """
-            JSON: {"epoch","node":{..,"load":{"store_bytes","journal_bytes","writes_per_second",
-                   "reads_per_second","uptime_millis"}|null},"partitions":[..],"migrations":[..],
-                   "stranded":[..]}, as in 'node list', 'partition list --live' and 'migrations'; stranded:
-                   sentences on what a draining node cannot give away
-            """,
+            footerHeading = "\"stranded\" says why replicas of a draining node cannot move.",
             footer = "  aitta node describe n2")
+    @JsonResponse(DescribeNodeResponse.class)
     static final class DescribeCommand extends AdminCliCommand.OfNode {
         @Override
         int execute() {
@@ -112,8 +103,8 @@ final class NodeCommand extends CommandGroup {
                 "Lets a drained node have replicas again.",
                 "Running moves are completed. Replicas come back only when the cluster is rebalanced."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = "  aitta node undrain n2")
+    @JsonResponse(ChangeResponse.class)
     static final class UndrainCommand extends AdminCliCommand.OfNode {
         @Override
         int execute() {
@@ -130,8 +121,8 @@ final class NodeCommand extends CommandGroup {
                         + "gets none, and loses those that it has. This overrides the node's own configuration, also "
                         + "after a restart. Replicas move in the background."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = {"  aitta node set-weight n2 2", "  aitta node set-weight n3 0"})
+    @JsonResponse(ChangeResponse.class)
     static final class SetWeightCommand extends AdminCliCommand.OfNode {
         @Parameters(index = "1", paramLabel = "WEIGHT", description = "0 to 10000.")
         private int weight;
@@ -152,8 +143,8 @@ final class NodeCommand extends CommandGroup {
                         + "The replicas of a partition are spread over zones, and move in the background if necessary. "
                         + "This overrides the node's own configuration, also after a restart."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = "  aitta node set-zone n2 west")
+    @JsonResponse(ChangeResponse.class)
     static final class SetZoneCommand extends AdminCliCommand.OfNode {
         @Parameters(index = "1", paramLabel = "ZONE", description = "1 to 64 letters, digits, '-', '_' and '.'.")
         private String zone;

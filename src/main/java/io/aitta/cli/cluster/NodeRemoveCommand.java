@@ -1,8 +1,7 @@
 package io.aitta.cli.cluster;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.text.Json;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
@@ -25,16 +24,12 @@ import picocli.CommandLine.Option;
                     + "command first shows which data would be lost or without a majority, and asks for a "
                     + "confirmation. A removed node cannot come back with its old data directory."
         },
-        footerHeading =
-                """
-        JSON: {"epoch","done","replicas_to_replace","without_majority":[{"table","partition"}],
-               "lost":[{"table","partition"}]}; done is false with --dry-run
-        """,
         footer = {
             "  aitta node remove n2 --drain --within 1h",
             "  aitta node remove n2 --force --dry-run",
             "  aitta node remove n2 --force --yes"
         })
+@JsonResponse(RemoveNodeResponse.class)
 final class NodeRemoveCommand extends AdminCliCommand.OfNode {
     private static final int MAX_NAMED = 20;
 
@@ -73,43 +68,36 @@ final class NodeRemoveCommand extends AdminCliCommand.OfNode {
             DrainCommands.awaitEmpty(this, node, epoch, Optional.ofNullable(within));
         }
         if (dryRun) {
-            var plan = remove(force, true);
-            return respond(
-                    "node " + node + (force ? " would be declared lost" : " can be removed") + sum(plan),
-                    () -> json(plan, false));
+            var plan = remove(true);
+            String outcome = force ? " would be declared lost" : " can be removed";
+            return respond("node " + node + outcome + consequences(plan), plan);
         }
-        if (!force) {
-            var response = remove(false, false);
-            return respond("node " + node + " is removed, epoch " + response.getEpoch(), () -> json(response, true));
-        }
-        if (!yes) {
-            var plan = remove(true, true);
-            complain("node " + node + " would be declared lost for good" + sum(plan));
+        if (force && !yes) {
+            complain("node " + node + " would be declared lost for good" + consequences(remove(true)));
             confirm("This cannot be undone.", node, "--yes");
         }
-        var response = remove(true, false);
-        return respond(
-                "node " + node + " is declared lost, epoch " + response.getEpoch() + sum(response),
-                () -> json(response, true));
+        var response = remove(false);
+        String outcome = force ? " is declared lost" : " is removed";
+        return respond("node " + node + outcome + ", epoch " + response.getEpoch() + consequences(response), response);
     }
 
-    private RemoveNodeResponse remove(boolean force, boolean dryRun) {
+    private RemoveNodeResponse remove(boolean onlyPlan) {
         var request =
-                RemoveNodeRequest.newBuilder().setNode(node).setForce(force).setDryRun(dryRun);
+                RemoveNodeRequest.newBuilder().setNode(node).setForce(force).setDryRun(onlyPlan);
         return admin().removeNode(request.build());
     }
 
-    private static String sum(RemoveNodeResponse response) {
+    private static String consequences(RemoveNodeResponse response) {
         var text = new StringBuilder();
         if (response.getReplicasToReplace() > 0) {
             text.append("; ").append(response.getReplicasToReplace()).append(" replicas will be copied to other nodes");
         }
-        name(text, "WITHOUT A MAJORITY", response.getWithoutMajorityList());
-        name(text, "LOST, with all their data", response.getLostList());
+        appendPartitions(text, "WITHOUT A MAJORITY", response.getWithoutMajorityList());
+        appendPartitions(text, "LOST, with all their data", response.getLostList());
         return text.toString();
     }
 
-    private static void name(StringBuilder text, String what, List<PartitionName> partitions) {
+    private static void appendPartitions(StringBuilder text, String what, List<PartitionName> partitions) {
         if (!partitions.isEmpty()) {
             text.append("; ")
                     .append(what)
@@ -122,11 +110,5 @@ final class NodeRemoveCommand extends AdminCliCommand.OfNode {
                 text.append(" and ").append(partitions.size() - MAX_NAMED).append(" more");
             }
         }
-    }
-
-    private static ObjectNode json(RemoveNodeResponse response, boolean done) {
-        return Json.of(response, "epoch")
-                .put("done", done)
-                .setAll(Json.of(response, "replicas_to_replace,without_majority,lost"));
     }
 }

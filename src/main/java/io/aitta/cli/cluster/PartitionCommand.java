@@ -3,8 +3,10 @@ package io.aitta.cli.cluster;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Text;
+import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListPartitionsResponse;
@@ -37,19 +39,13 @@ final class PartitionCommand extends CommandGroup {
                         + "in log entries, such as 'n3 -12', or as silent (the node did not respond), failed, snapshot "
                         + "or restored (its disk was reset to an older state). Learners are in brackets."
             },
-            footerHeading =
-                    """
-            JSON: {"epoch","partitions":[{"table","partition","term",
-                   "replicas":[{"node","role":"primary"|"secondary"|"learner"}],
-                   "replicas_wanted","migration"}]}, migration 0: none; with --live also
-                   "state":"active"|"slowdown"|"stuck"|"no_primary" and for each replica
-                   "known","term","log_index","applied_index","lag","failed","receiving_snapshot","restored"
-            """,
+            footerHeading = "The states are known only with --live. \"migration\" is 0 if there is none.",
             footer = {
                 "  aitta partition list",
                 "  aitta partition list users --live",
                 "  aitta partition list --live --follow"
             })
+    @JsonResponse(ListPartitionsResponse.class)
     static final class ListCommand extends AdminCliCommand {
         @Parameters(
                 arity = "0..1",
@@ -67,8 +63,8 @@ final class PartitionCommand extends CommandGroup {
         int execute() {
             Optional<String> option = namedTable();
             if (name != null && option.filter(table -> !table.equals(name)).isPresent()) {
-                throw CommandException.badInput("give the table once, either as " + Values.quoted(name)
-                        + " or as --table " + Values.quoted(option.get()));
+                throw CommandException.badInput("give the table once, either as " + Text.quote(name)
+                        + " or as --table " + Text.quote(option.get()));
             }
             String table = name == null ? option.orElse("") : name;
             var request = ListPartitionsRequest.newBuilder().setTable(table).setLive(live);
@@ -87,15 +83,11 @@ final class PartitionCommand extends CommandGroup {
                 "Prints the present state of a partition, its replicas and its running move.",
                 "The first replicas are preferred as primary."
             },
-            footerHeading =
-                    """
-            JSON: {"epoch","partition":{..},"migration":{..}|null}, as in 'partition list --live' and
-                  'migrations'
-            """,
             footer = {
                 "  aitta partition describe users 3",
                 "  aitta -o json partition describe users 3 | jq -r .partition.state"
             })
+    @JsonResponse(DescribePartitionResponse.class)
     static final class DescribeCommand extends AdminCliCommand.OfPartition {
         @Override
         int execute() {
@@ -105,7 +97,7 @@ final class PartitionCommand extends CommandGroup {
 
     static String text(DescribePartitionResponse response) {
         Partition partition = response.getPartition();
-        return partition.getTable() + "/" + partition.getPartition() + ": " + TopologyReport.state(partition)
+        return partition.getTable() + "/" + partition.getPartition() + ": " + Text.label(partition.getState())
                 + ", term "
                 + partition.getTerm() + ", " + partition.getReplicasWanted() + " voters wanted, epoch "
                 + response.getEpoch() + "\n\n" + TopologyReport.replicas(partition)
@@ -122,11 +114,11 @@ final class PartitionCommand extends CommandGroup {
                 "The command shows the replicas and asks for two confirmations. 'aitta query --diff' shows "
                         + "the recovery later. It is rejected with RECOVERY_NOT_NEEDED if there is a majority."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = {
                 "  aitta partition recover users 3 --unsafe",
                 "  aitta partition recover users 3 --unsafe --survivor n2 --yes-i-accept-loss"
             })
+    @JsonResponse(ChangeResponse.class)
     static final class RecoverCommand extends AdminCliCommand.OfPartition {
         @Option(names = "--unsafe", description = "Required, because data can be lost.")
         private boolean unsafe;
@@ -145,7 +137,7 @@ final class PartitionCommand extends CommandGroup {
             String name = table + "/" + partition;
             if (!unsafe) {
                 throw CommandException.badInput(
-                        "writes of " + Values.quoted(name)
+                        "writes of " + Text.quote(name)
                                 + " that only the lost replicas had would be lost forever; add --unsafe if that is what you want");
             }
             if (!accepted) {

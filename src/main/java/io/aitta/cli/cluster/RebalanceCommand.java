@@ -2,9 +2,10 @@ package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
-import io.aitta.cli.text.Json;
+import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.PauseBalancingRequest;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
@@ -21,13 +22,9 @@ import picocli.CommandLine.Option;
                     + "also rebalances itself when nodes join, leave or change their weight, but only this command "
                     + "moves replicas that were placed by hand. With --table, only the replicas of that table move."
         },
-        footerHeading =
-                """
-        JSON: {"epoch","moves":[{"table","partition","from","to","learner","cause"}],
-               "primaries_to_transfer","done"}; done is false with --dry-run and without --wait
-        """,
         footer = {"  aitta rebalance --dry-run", "  aitta rebalance --table users --wait", "  aitta rebalance pause"},
         subcommands = {RebalanceCommand.PauseCommand.class, RebalanceCommand.ResumeCommand.class})
+@JsonResponse(RebalanceResponse.class)
 final class RebalanceCommand extends AdminCliCommand {
     @Option(names = "--dry-run", description = "Only print the moves.")
     private boolean dryRun;
@@ -48,17 +45,11 @@ final class RebalanceCommand extends AdminCliCommand {
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(dryRun);
         epoch.expected().ifPresent(request::setExpectedEpoch);
         RebalanceResponse plan = admin().rebalance(request.build());
-        if (!json()) {
-            printText(MovesReport.plan(plan));
-            printLine(summary(plan));
-            io().out().flush();
-        }
+        print(plan, unused -> MovesReport.plan(plan) + summary(plan) + "\n");
+        io().out().flush();
         if (wait) {
             var progress = new MovesProgress(progress());
             Polling.await(waiting.within(), () -> poll(plan, table, progress));
-        }
-        if (json()) {
-            printJson(Json.of(plan).put("done", wait));
         }
         return ExitStatus.DONE;
     }
@@ -91,8 +82,8 @@ final class RebalanceCommand extends AdminCliCommand {
                 "Stops automatic balancing until it is resumed.",
                 "Running moves are completed. Repairs, drains and moves by hand still work."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = "  aitta rebalance pause")
+    @JsonResponse(ChangeResponse.class)
     static final class PauseCommand extends AdminCliCommand {
         @Override
         int execute() {
@@ -104,8 +95,8 @@ final class RebalanceCommand extends AdminCliCommand {
     @Command(
             name = "resume",
             description = "Resumes automatic balancing after a pause.",
-            footerHeading = "JSON: {\"epoch\"}",
             footer = "  aitta rebalance resume")
+    @JsonResponse(ChangeResponse.class)
     static final class ResumeCommand extends AdminCliCommand {
         @Override
         int execute() {

@@ -1,14 +1,13 @@
 package io.aitta.cli.cluster;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.ProgressMixin;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.backup.BackupDirectory;
 import io.aitta.cli.tools.backup.BackupException;
 import io.aitta.cli.tools.backup.Restore;
@@ -110,33 +109,22 @@ final class RestoreCommand extends AdminCliCommand {
         } catch (DateTimeParseException | ArithmeticException e) {
             throw CommandException.badInput(
                     "--until is a time in UTC, such as 2026-11-20T10:15:00Z, or the number of a backup, not "
-                            + Values.quoted(time));
+                            + Text.quote(time));
         }
     }
 
     private int report(Restore.Result result, Duration took) {
         for (var table : result.tables()) {
             if (table.replicas() < table.replicasBefore()) {
-                complain("table " + Values.quoted(table.as()) + " has " + table.replicas() + " replicas here, it had "
+                complain("table " + Text.quote(table.as()) + " has " + table.replicas() + " replicas here, it had "
                         + table.replicasBefore() + "; 'aitta table set-replicas' changes that");
             }
         }
         return respond(
                 "restored " + result.rows() + " keys, " + ByteSizes.about(result.bytes()) + ", of "
-                        + Values.counted(result.tables().size(), "table") + " from backup " + result.number()
+                        + Text.count(result.tables().size(), "table") + " from backup " + result.number()
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "") + ", in "
                         + Durations.shown(took),
-                () -> json(result, took));
-    }
-
-    private static ObjectNode json(Restore.Result result, Duration took) {
-        var json = Json.object()
-                .put("number", result.number())
-                .put("rows", result.rows())
-                .put("bytes", result.bytes())
-                .put("expired", result.expired())
-                .put("millis", took.toMillis());
-        json.set("tables", Json.array(result.tables(), Json::of));
-        return json;
+                () -> Json.of(result).put("millis", took.toMillis()));
     }
 }

@@ -1,10 +1,11 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.ExitStatus;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.text.Json;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.GetSlowLogRequest;
+import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.SlowRequest;
 import io.aitta.proto.v1.Stages;
 import java.time.Instant;
@@ -26,17 +27,12 @@ import picocli.CommandLine.Option;
                     + "it) and APPLY (writing to the store). The rest is the time between nodes.",
             "--table prints only requests to one table, --node only those that one node received."
         },
-        footerHeading =
-                """
-        JSON: {"threshold_millis","requests":[{"wall_time_millis","node","operation","table",
-               "partition"|null,"key","millis","outcome","stages":{"queue_millis","journal_millis",
-               "replication_millis","apply_millis"}|null,"request_id","trace_id"}],"silent_nodes":[..]}
-        """,
         footer = {
             "  aitta slow-log",
             "  aitta slow-log --node n2 --limit 10",
             "  aitta -o json slow-log | jq '.requests[] | select(.millis > 1000)'"
         })
+@JsonResponse(GetSlowLogResponse.class)
 final class SlowLogCommand extends AdminCliCommand {
     @Option(names = "--node", paramLabel = "NODE", description = "Only requests that this node received.")
     private String node;
@@ -53,7 +49,7 @@ final class SlowLogCommand extends AdminCliCommand {
                 .setLimit(limit);
         var slow = admin().getSlowLog(request.build());
         String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
-        print(() -> slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()), () -> Json.of(slow));
+        print(slow, unused -> slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()));
         if (!json() && slow.getSilentNodesCount() > 0) {
             complain("no response from " + String.join(", ", slow.getSilentNodesList()));
         }

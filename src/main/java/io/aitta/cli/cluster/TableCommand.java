@@ -5,14 +5,21 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.FollowMixin;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.cli.command.Numbers;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Text;
 import io.aitta.proto.v1.AlterTableRequest;
+import io.aitta.proto.v1.AlterTableResponse;
+import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.CreateTableResponse;
+import io.aitta.proto.v1.DescribeTableResponse;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.DropTableResponse;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
@@ -46,12 +53,12 @@ final class TableCommand extends CommandGroup {
                         + "of partitions cannot be changed later: choose several for each node that the cluster may "
                         + "ever have."
             },
-            footerHeading = "JSON: {\"epoch\",\"table\":{..},\"partitions_not_ready\"}, the table as in 'table list'",
             footer = {
                 "  aitta table create users",
                 "  aitta table create events --partitions 64 --replicas 3 --default-ttl 30d",
                 "  aitta table create cache --default-consistency eventual --max-value-size 64KiB"
             })
+    @JsonResponse(CreateTableResponse.class)
     static final class CreateCommand extends CliCommand {
         @Parameters(
                 paramLabel = "NAME",
@@ -110,11 +117,11 @@ final class TableCommand extends CommandGroup {
                         + "number of partitions cannot be changed. 'aitta table set-replicas' changes the number of "
                         + "replicas."
             },
-            footerHeading = "JSON: {\"epoch\",\"table\":{..}}, the table as in 'table list'",
             footer = {
                 "  aitta table alter events --default-ttl 7d",
                 "  aitta table alter events --default-ttl never --default-consistency session"
             })
+    @JsonResponse(AlterTableResponse.class)
     static final class AlterCommand extends AdminCliCommand.OfTable {
         @Mixin
         private TableOptionsMixin options;
@@ -138,15 +145,9 @@ final class TableCommand extends CommandGroup {
                 "CREATED is the epoch that created the table, LEARNERS the number of asynchronous replicas "
                         + "in each zone, and SHORT the number of partitions with too few replicas."
             },
-            footerHeading =
-                    """
-            JSON: {"epoch","tables":[{"name","partitions","replicas","created_epoch",
-                   "options":{"default_time_to_live_millis",
-                   "default_read_consistency":"strong"|"session"|"eventual","max_value_bytes"},
-                   "learners":{ZONE:N},"under_replicated"}]}
-                  0 is: never expires, the cluster's limit
-            """,
+            footerHeading = "In the options, 0 means that keys never expire, or that the cluster's size limit applies.",
             footer = {"  aitta table list", "  aitta -o json table list | jq -r '.tables[].name'"})
+    @JsonResponse(ListTablesResponse.class)
     static final class ListCommand extends CliCommand {
         @Mixin
         private FollowMixin follow;
@@ -163,9 +164,8 @@ final class TableCommand extends CommandGroup {
     @Command(
             name = "describe",
             description = "Prints a table, and the nodes and roles of its replicas.",
-            footerHeading =
-                    "JSON: {\"epoch\",\"table\":{..},\"partitions\":[..]}, as in 'table list' and 'partition list'",
             footer = "  aitta table describe default")
+    @JsonResponse(DescribeTableResponse.class)
     static final class DescribeCommand extends AdminCliCommand.OfTable {
         @Override
         int execute() {
@@ -179,8 +179,8 @@ final class TableCommand extends CommandGroup {
     @Command(
             name = "drop",
             description = "Removes a table with all of its data. This cannot be undone.",
-            footerHeading = "JSON: {\"epoch\"}",
             footer = "  aitta table drop events --yes")
+    @JsonResponse(DropTableResponse.class)
     static final class DropCommand extends AdminCliCommand.OfTable {
         @Option(names = "--yes", description = "Required, because the data is lost.")
         private boolean yes;
@@ -188,7 +188,7 @@ final class TableCommand extends CommandGroup {
         @Override
         int execute() {
             if (!yes) {
-                throw CommandException.badInput("this would remove table " + Values.quoted(table)
+                throw CommandException.badInput("this would remove table " + Text.quote(table)
                         + " and all of its data for good; add --yes if that is what you want");
             }
             var response = admin().dropTable(
@@ -205,8 +205,8 @@ final class TableCommand extends CommandGroup {
                         + "overrides the numbers of single partitions from add-replica and remove-replica. There "
                         + "cannot be more replicas than nodes that are up and not drained."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = {"  aitta table set-replicas users 5", "  aitta table set-replicas users 3 && aitta wait-healthy"})
+    @JsonResponse(ChangeResponse.class)
     static final class SetReplicasCommand extends AdminCliCommand.OfTable {
         @Parameters(index = "1", paramLabel = "R", description = "1 to 7.")
         private int replicas;
@@ -228,11 +228,11 @@ final class TableCommand extends CommandGroup {
                 "Learners have no vote, so that no write waits for them. They serve EVENTUAL and SESSION "
                         + "reads in their zone. They are added or removed in the background."
             },
-            footerHeading = "JSON: {\"epoch\"}",
             footer = {
                 "  aitta table set-learners users west 1",
                 "  aitta table set-learners users west 0          none there any more"
             })
+    @JsonResponse(ChangeResponse.class)
     static final class SetLearnersCommand extends AdminCliCommand.OfTable {
         @Parameters(index = "1", paramLabel = "ZONE", description = "The zone, as 'aitta node list' prints it.")
         private String zone;
@@ -302,7 +302,7 @@ final class TableCommand extends CommandGroup {
                             default ->
                                 throw CommandException.badInput(
                                         "--default-consistency is one of strong, session or eventual, not "
-                                                + Values.quoted(consistency));
+                                                + Text.quote(consistency));
                         });
             }
             if (maxValueSize != null) {
@@ -315,8 +315,8 @@ final class TableCommand extends CommandGroup {
             long bytes = ByteSizes.parse(maxValueSize).orElse(Long.MAX_VALUE);
             if (bytes > Integer.MAX_VALUE) {
                 throw CommandException.badInput(
-                        "--max-value-size is a number of bytes up to 2GiB, such as 4096, 64KiB or " + "1MiB, not "
-                                + Values.quoted(maxValueSize));
+                        "--max-value-size is a number of bytes up to 2GiB, such as 4096, 64KiB or 1MiB, not "
+                                + Text.quote(maxValueSize));
             }
             return (int) bytes;
         }

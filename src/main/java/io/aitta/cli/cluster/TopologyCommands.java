@@ -1,9 +1,8 @@
 package io.aitta.cli.cluster;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.text.Json;
+import io.aitta.cli.command.JsonResponse;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -24,17 +23,12 @@ final class TopologyCommands {
                 "This is the topology as the node that responds knows it: its epoch, the state of the nodes, "
                         + "the tables, and the nodes and roles of all replicas."
             },
-            footerHeading =
-                    """
-            JSON: {"epoch","cluster_id","orchestrator_node","balancing_paused","nodes":[..],"tables":[..],
-                   "partitions":[..]}, as in 'node list', 'table list' and 'partition list'
-            """,
             footer = {"  aitta topology", "  aitta -o json topology | jq .epoch"})
+    @JsonResponse(Topology.class)
     static final class TopologyCommand extends CliCommand {
         @Override
         public Integer call() {
-            Topology topology = admin().getTopology(GetTopologyRequest.getDefaultInstance());
-            return print(() -> TopologyReport.topology(topology), () -> Json.of(topology));
+            return print(admin().getTopology(GetTopologyRequest.getDefaultInstance()), TopologyReport::topology);
         }
     }
 
@@ -45,18 +39,14 @@ final class TopologyCommands {
                 "Each change of the topology has its own epoch, and all of them are kept. The state of the "
                         + "nodes is not known for past epochs. If there is no such epoch, the exit code is 1."
             },
-            footerHeading =
-                    """
-            JSON: as in 'topology'; with --diff {"from_epoch","to_epoch","history":[{"epoch","wall_time_millis",
-                   "changes":[..]}],"nodes":[..],"tables":[..],"partitions":[..],"removed_nodes":[..],
-                   "removed_tables":[..]}: those that are new or changed
-            """,
+            footerHeading = "--diff prints the second; its \"changes\" has what is new, changed or removed.",
             footer = {
                 "  aitta query",
                 "  aitta query 17",
                 "  aitta query 20 --diff 17",
                 "  aitta query --diff 17                          until now"
             })
+    @JsonResponse({Topology.class, DiffTopologyResponse.class})
     static final class QueryCommand extends AdminCliCommand {
         @Parameters(arity = "0..1", paramLabel = "EPOCH", description = "The epoch (default: the present one).")
         private Long epoch;
@@ -79,15 +69,13 @@ final class TopologyCommands {
                 if (epoch != null) {
                     request.setEpoch(epoch);
                 }
-                Topology topology = admin().getTopology(request.build());
-                return print(() -> TopologyReport.topology(topology), () -> Json.of(topology));
+                return print(admin().getTopology(request.build()), TopologyReport::topology);
             }
             var request = DiffTopologyRequest.newBuilder().setFromEpoch(from);
             if (epoch != null) {
                 request.setToEpoch(epoch);
             }
-            var diff = admin().diffTopology(request.build());
-            return print(() -> text(diff), () -> json(diff));
+            return print(admin().diffTopology(request.build()), this::text);
         }
 
         private String text(DiffTopologyResponse diff) {
@@ -113,15 +101,6 @@ final class TopologyCommands {
                 text.append('\n').append(TopologyReport.partitions(changes.getPartitionsList()));
             }
             return text.toString();
-        }
-
-        private ObjectNode json(DiffTopologyResponse diff) {
-            Topology changes = diff.getChanges();
-            return Json.object()
-                    .put("from_epoch", from)
-                    .put("to_epoch", changes.getEpoch())
-                    .<ObjectNode>setAll(Json.of(diff, "history"))
-                    .setAll(Json.of(changes, "nodes,tables,partitions,removed_nodes,removed_tables"));
         }
     }
 }

@@ -1,10 +1,10 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.text.Json.word;
-import static io.aitta.cli.text.TextTable.orDash;
+import static io.aitta.cli.text.Text.orDash;
 
 import io.aitta.cli.text.ByteSizes;
 import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
@@ -32,7 +32,7 @@ final class TopologyReport {
     static String nodes(List<Node> nodes) {
         return new TextTable<Node>()
                         .column("NODE", Node::getId)
-                        .column("STATE", node -> word(node.getState()))
+                        .column("STATE", Node::getState)
                         .column("ZONE", Node::getZone)
                         .column("WEIGHT", Node::getWeight)
                         .column("GRPC", node -> shortened(node.getGrpcEndpoint()))
@@ -82,7 +82,7 @@ final class TopologyReport {
                 .column("PARTITIONS", Table::getPartitions)
                 .column("REPLICAS", Table::getReplicas)
                 .column("DEFAULT TTL", table -> timeToLive(table.getOptions()))
-                .column("DEFAULT READS", table -> word(table.getOptions().getDefaultReadConsistency()))
+                .column("DEFAULT READS", table -> table.getOptions().getDefaultReadConsistency())
                 .column("MAX VALUE", table -> maxValue(table.getOptions()))
                 .column("CREATED", Table::getCreatedEpoch)
                 .column("LEARNERS", TopologyReport::learners)
@@ -151,7 +151,7 @@ final class TopologyReport {
         return new TextTable<Partition>()
                 .column("TABLE", Partition::getTable)
                 .column("PARTITION", Partition::getPartition)
-                .column("STATE", TopologyReport::state)
+                .column("STATE", Partition::getState)
                 .column("TERM", Partition::getTerm)
                 .column("PRIMARY", partition -> holders(partition, Role.ROLE_PRIMARY))
                 .column("INDEX", TopologyReport::index)
@@ -199,15 +199,11 @@ final class TopologyReport {
         return state.getRestored() ? "restored" : state.getReceivingSnapshot() ? "snapshot" : "ok";
     }
 
-    static String state(Partition partition) {
-        return word(partition.getState()).replace('_', ' ');
-    }
-
     /** Returns the table of one partition's replicas. */
     static String replicas(Partition partition) {
         return new TextTable<Replica>()
                 .column("NODE", Replica::getNode)
-                .column("ROLE", replica -> word(replica.getRole()))
+                .column("ROLE", Replica::getRole)
                 .column("STATE", replica -> state(replica.getState()))
                 .column("TERM", replica -> replica.getState().getTerm())
                 .column("LOG INDEX", replica -> replica.getState().getLogIndex())
@@ -221,7 +217,7 @@ final class TopologyReport {
         return new TextTable<Held>()
                 .column("TABLE", held -> held.partition.getTable())
                 .column("PARTITION", held -> held.partition.getPartition())
-                .column("ROLE", held -> word(held.replica.getRole()))
+                .column("ROLE", held -> held.replica.getRole())
                 .column("STATE", held -> state(held.replica.getState()))
                 .column("LOG INDEX", held -> held.replica.getState().getLogIndex())
                 .column("LAG", held -> held.replica.getState().getLag())
@@ -237,7 +233,7 @@ final class TopologyReport {
     static String node(Node node) {
         String note = note(node);
         return line("node", node.getId())
-                + line("state", word(node.getState()) + (note.isEmpty() ? "" : ", " + note))
+                + line("state", Text.label(node.getState()) + (note.isEmpty() ? "" : ", " + note))
                 + (node.getFault().isEmpty() ? "" : line("fault", node.getFaultMessage()))
                 + line("zone", node.getZone())
                 + line("weight", String.valueOf(node.getWeight()))

@@ -7,6 +7,7 @@ import io.aitta.cli.command.Polling;
 import io.aitta.cli.command.Polling.Status;
 import io.aitta.cli.text.Durations;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
@@ -170,7 +171,7 @@ final class WaitHealthyCommand extends CliCommand {
             return Optional.of("has no primary");
         }
         if (partition.getState() != PartitionState.PARTITION_STATE_ACTIVE) {
-            return Optional.of("is in state " + TopologyReport.state(partition));
+            return Optional.of("is in state " + Text.label(partition.getState()));
         }
         long voters = primaries + with(partition, Role.ROLE_SECONDARY);
         if (voters < votersWanted) {

@@ -5,6 +5,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.ProgressDisplay;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -111,7 +112,7 @@ public abstract class CliCommand implements Callable<Integer> {
 
     /** Returns a response of the cluster in the output format of this command line, with a newline at its end. */
     public final <R extends Message> String format(R response, Function<R, String> text) {
-        return json() ? Json.of(response) + "\n" : text.apply(response);
+        return json() ? Json.print(response) + "\n" : text.apply(response);
     }
 
     /**
@@ -150,7 +151,7 @@ public abstract class CliCommand implements Callable<Integer> {
     /** Returns the error for a key that does not exist. If the output format is JSON, prints the result first. */
     public final CommandException notFound(String key, ObjectNode json) {
         print(() -> "", () -> json);
-        return CommandException.notFound("key " + Values.quoted(key) + " not found");
+        return CommandException.notFound("key " + Text.quote(key) + " not found");
     }
 
     /** Prints a warning or an error on stderr, in one line. The command continues. */

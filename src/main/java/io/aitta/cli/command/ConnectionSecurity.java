@@ -1,5 +1,6 @@
 package io.aitta.cli.command;
 
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaClient;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -45,12 +46,12 @@ public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
             if (token.isEmpty()
                     || token.length() > MAX_CHARACTERS
                     || !token.chars().allMatch(c -> c > ' ' && c < 127)) {
-                throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Values.quoted(tokenFile)
+                throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
                         + " must hold one token and nothing else");
             }
             return token;
         } catch (IOException e) {
-            throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Values.quoted(tokenFile)
+            throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
                     + " cannot be read: " + ValueFiles.why(e));
         }
     }

@@ -1,6 +1,7 @@
 package io.aitta.cli.command;
 
 import com.google.protobuf.ByteString;
+import io.aitta.cli.text.Text;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -19,24 +20,24 @@ public final class ValueFiles {
     /** Describes an error with a file, because Java's message is often only its name. */
     public static String why(IOException failure) {
         if (failure instanceof NoSuchFileException missing) {
-            return "there is no " + Values.quoted(missing.getFile());
+            return "there is no " + Text.quote(missing.getFile());
         }
         if (failure instanceof AccessDeniedException denied) {
-            return "the permission for " + Values.quoted(denied.getFile()) + " is missing";
+            return "the permission for " + Text.quote(denied.getFile()) + " is missing";
         }
         if (failure instanceof FileSystemException named && named.getReason() == null) {
-            return Values.quoted(named.getFile()) + " is in the way";
+            return Text.quote(named.getFile()) + " is in the way";
         }
         return String.valueOf(failure.getMessage());
     }
 
     public static ByteString read(Path file) {
         try (InputStream in = Files.newInputStream(file)) {
-            return read(in, "file " + Values.quoted(file.toString()));
+            return read(in, "file " + Text.quote(file.toString()));
         } catch (NoSuchFileException e) {
-            throw CommandException.badInput("there is no file " + Values.quoted(file.toString()));
+            throw CommandException.badInput("there is no file " + Text.quote(file.toString()));
         } catch (IOException e) {
-            throw CommandException.badInput("file " + Values.quoted(file.toString()) + " cannot be read: " + why(e));
+            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be read: " + why(e));
         }
     }
 
@@ -57,7 +58,7 @@ public final class ValueFiles {
         try {
             Files.write(file, value.toByteArray());
         } catch (IOException e) {
-            throw CommandException.badInput("file " + Values.quoted(file.toString()) + " cannot be written: " + why(e));
+            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be written: " + why(e));
         }
     }
 }

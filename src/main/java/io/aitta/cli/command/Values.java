@@ -2,6 +2,7 @@ package io.aitta.cli.command;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
+import io.aitta.cli.text.Text;
 import io.aitta.client.VersionedValue;
 import java.util.Base64;
 import java.util.HexFormat;
@@ -23,13 +24,13 @@ public final class Values {
     public static ByteString parseHex(String text) {
         String digits = text.strip();
         if (digits.length() % 2 != 0) {
-            throw CommandException.badInput("--hex needs an even number of hex digits, but " + quoted(digits) + " has "
+            throw CommandException.badInput("--hex needs an even number of hex digits, but " + Text.quote(digits) + " has "
                     + digits.length() + "; write a leading 0 if one is missing");
         }
         try {
             return ByteString.copyFrom(HexFormat.of().parseHex(digits));
         } catch (IllegalArgumentException e) {
-            throw CommandException.badInput("--hex takes the digits 0-9 and a-f only, not " + quoted(digits));
+            throw CommandException.badInput("--hex takes the digits 0-9 and a-f only, not " + Text.quote(digits));
         }
     }
 
@@ -102,16 +103,5 @@ public final class Values {
         return text == null
                 ? ByteString.EMPTY
                 : ByteString.copyFrom(Base64.getUrlDecoder().decode(text));
-    }
-
-    /** Returns a number of things, such as {@code 1 node} or {@code 3 nodes}. */
-    public static String counted(long count, String what) {
-        return count + " " + what + (count == 1 ? "" : "s");
-    }
-
-    /** Puts text in quotes for a message, and shortens it. */
-    public static String quoted(String text) {
-        int most = 40;
-        return "'" + (text.length() <= most ? text : text.substring(0, most) + "...") + "'";
     }
 }

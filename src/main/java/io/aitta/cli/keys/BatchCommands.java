@@ -5,6 +5,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaTable;
 import io.aitta.client.DeleteOptions;
 import io.aitta.client.DeleteOutcome;
@@ -94,7 +95,7 @@ final class BatchCommands {
             int status =
                     conditions.report(this, "removed " + (result.existed() ? 1 : 0) + " of 1", json, result.previous());
             if (result.applied() && !result.existed()) {
-                throw CommandException.notFound("key " + Values.quoted(key) + " not found");
+                throw CommandException.notFound("key " + Text.quote(key) + " not found");
             }
             return status;
         }
@@ -212,7 +213,7 @@ final class BatchCommands {
         public Integer call() {
             if (words.size() % 2 != 0) {
                 throw CommandException.badInput("keys and values come in pairs, but the last key, "
-                        + Values.quoted(words.get(words.size() - 1)) + ", has no value");
+                        + Text.quote(words.get(words.size() - 1)) + ", has no value");
             }
             var entries = new ArrayList<Map.Entry<ByteString, ByteString>>();
             for (int i = 0; i < words.size(); i += 2) {

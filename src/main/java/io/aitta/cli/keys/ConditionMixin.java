@@ -7,6 +7,7 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.Condition;
 import io.aitta.client.VersionedValue;
 import java.util.LinkedHashMap;
@@ -103,6 +104,6 @@ final class ConditionMixin {
         long version = json.get("version").longValue();
         String state = version == 0 ? "has no value" : "has version " + version;
         throw CommandException.notFound("the condition does not hold, nothing happened: key "
-                + Values.quoted(json.get("key").textValue()) + " " + state);
+                + Text.quote(json.get("key").textValue()) + " " + state);
     }
 }

@@ -8,6 +8,7 @@ import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.ExportFile;
 import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.cli.tools.transfer.TableExport;
@@ -69,7 +70,7 @@ final class ExportCommand extends CliCommand {
             return file == null ? nothingToResume() : run(format, file);
         } catch (IOException e) {
             throw CommandException.badInput(
-                    "file " + Values.quoted(transfer.name()) + " cannot be written: " + ValueFiles.why(e));
+                    "file " + Text.quote(transfer.name()) + " cannot be written: " + ValueFiles.why(e));
         }
     }
 
@@ -85,7 +86,7 @@ final class ExportCommand extends CliCommand {
                 return before.orElse(null);
             }
         } else if (Files.exists(path) && !overwrite) {
-            throw CommandException.badInput("file " + Values.quoted(transfer.name())
+            throw CommandException.badInput("file " + Text.quote(transfer.name())
                     + " exists already; add --overwrite to replace it, or --resume to continue it");
         }
         return ExportFile.begin(path, what);
@@ -99,7 +100,7 @@ final class ExportCommand extends CliCommand {
     }
 
     private int nothingToResume() {
-        complain("file " + Values.quoted(transfer.name()) + " is complete; there is nothing to resume");
+        complain("file " + Text.quote(transfer.name()) + " is complete; there is nothing to resume");
         return ExitStatus.DONE;
     }
 

@@ -6,8 +6,8 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.ProgressMixin;
 import io.aitta.cli.command.ValueFiles;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.ExportFile;
 import io.aitta.cli.tools.transfer.Row;
 import io.aitta.cli.tools.transfer.RowFormat;
@@ -73,7 +73,7 @@ final class ImportCommand extends CliCommand {
         RowFormat format = transfer.format();
         boolean resume = transfer.resume();
         if (!onError.equals("stop") && !onError.equals("skip")) {
-            throw CommandException.badInput("--on-error is stop or skip, not " + Values.quoted(onError));
+            throw CommandException.badInput("--on-error is stop or skip, not " + Text.quote(onError));
         }
         try (InputStream in = open()) {
             return run(in, format, resume);
@@ -88,11 +88,11 @@ final class ImportCommand extends CliCommand {
         }
         Path path = transfer.path();
         if (!Files.isReadable(path) || Files.isDirectory(path)) {
-            throw CommandException.badInput("there is no file " + Values.quoted(transfer.name()) + " that can be read");
+            throw CommandException.badInput("there is no file " + Text.quote(transfer.name()) + " that can be read");
         }
         if (Files.exists(ExportFile.sidecarOf(path))) {
             throw CommandException.badInput(
-                    Values.quoted(ExportFile.sidecarOf(path).toString())
+                    Text.quote(ExportFile.sidecarOf(path).toString())
                             + " says that the export of this file has not ended; end it with 'export --resume', or remove that file");
         }
         return Files.newInputStream(path);

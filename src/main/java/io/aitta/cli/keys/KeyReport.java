@@ -7,6 +7,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
@@ -63,7 +64,7 @@ final class KeyReport {
     }
 
     void failed(String key, AittaException failure) {
-        worst = Math.max(worst, command.complain("key " + Values.quoted(key), failure));
+        worst = Math.max(worst, command.complain("key " + Text.quote(key), failure));
         entries.addObject().put("key", key).set("error", error(failure));
     }
 
@@ -95,7 +96,7 @@ final class KeyReport {
         }
         add(key, existed).put("existed", existed);
         if (!existed) {
-            command.complain("key " + Values.quoted(key) + " not found");
+            command.complain("key " + Text.quote(key) + " not found");
         }
     }
 

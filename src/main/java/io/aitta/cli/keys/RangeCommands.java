@@ -8,6 +8,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyCount;
@@ -132,7 +133,7 @@ final class RangeCommands {
             try {
                 return Values.token(cursor);
             } catch (IllegalArgumentException e) {
-                throw CommandException.badInput(Values.quoted(cursor) + " is not a cursor; 'scan --page' prints one");
+                throw CommandException.badInput(Text.quote(cursor) + " is not a cursor; 'scan --page' prints one");
             }
         }
 
@@ -221,7 +222,7 @@ final class RangeCommands {
                         "say which keys, with --prefix, --tag, --from or --to; 'aitta flush' removes all of a table");
             }
             if (!yes) {
-                throw CommandException.badInput("this would remove keys of table " + Values.quoted(common().table())
+                throw CommandException.badInput("this would remove keys of table " + Text.quote(common().table())
                         + " for good; add --yes if that is what you want, and see with 'aitta scan' which they are");
             }
             writes.over(table()).deleteRange(range.range()).await();
@@ -247,7 +248,7 @@ final class RangeCommands {
         @Override
         public Integer call() {
             if (!yes) {
-                throw CommandException.badInput("this would remove all keys of table " + Values.quoted(common().table())
+                throw CommandException.badInput("this would remove all keys of table " + Text.quote(common().table())
                         + " for good; add --yes if that is what you want");
             }
             writes.over(table()).flush().await();

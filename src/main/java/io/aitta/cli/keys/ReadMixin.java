@@ -1,7 +1,7 @@
 package io.aitta.cli.keys;
 
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Consistency;
 import java.time.Duration;
@@ -49,7 +49,7 @@ public final class ReadMixin {
             case "session" -> Consistency.SESSION;
             default ->
                 throw CommandException.badInput(
-                        "--consistency is one of strong, session, eventual or default, not " + Values.quoted(level));
+                        "--consistency is one of strong, session, eventual or default, not " + Text.quote(level));
         };
     }
 }

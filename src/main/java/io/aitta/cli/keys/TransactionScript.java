@@ -9,6 +9,7 @@ import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ShellWords;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Durations;
+import io.aitta.cli.text.Text;
 import io.aitta.client.Condition;
 import io.aitta.client.Operation;
 import io.aitta.client.Transaction;
@@ -76,7 +77,7 @@ final class TransactionScript {
             case "else" -> addElse(step(rest, words(rest)));
             default ->
                 throw CommandException.badInput(
-                        "the line " + Values.quoted(line) + " does not begin with if, then or else");
+                        "the line " + Text.quote(line) + " does not begin with if, then or else");
         }
     }
 
@@ -95,7 +96,7 @@ final class TransactionScript {
                     case "value3" -> Condition.hasValue(words.get(2));
                     default ->
                         throw CommandException.badInput(
-                                Values.quoted(line) + " is no condition; conditions are " + CONDITIONS);
+                                Text.quote(line) + " is no condition; conditions are " + CONDITIONS);
                 };
         when(words.get(1), condition);
     }
@@ -139,7 +140,7 @@ final class TransactionScript {
                     case "persist2" -> Operation.persist(key);
                     default ->
                         throw CommandException.badInput(
-                                Values.quoted(text) + " is no operation; operations are " + OPERATIONS);
+                                Text.quote(text) + " is no operation; operations are " + OPERATIONS);
                 };
         return new Step(verb, key.toStringUtf8(), operation);
     }
@@ -148,7 +149,7 @@ final class TransactionScript {
         try {
             return Long.parseLong(text);
         } catch (NumberFormatException e) {
-            throw CommandException.badInput(what + " is a whole number within 64 bits, not " + Values.quoted(text));
+            throw CommandException.badInput(what + " is a whole number within 64 bits, not " + Text.quote(text));
         }
     }
 
@@ -228,7 +229,7 @@ final class TransactionScript {
             case "hex" -> Values.parseHex(value);
             case "base64" -> base64(value);
             default ->
-                throw CommandException.badInput("\"encoding\" is utf-8, hex or base64, not " + Values.quoted(encoding));
+                throw CommandException.badInput("\"encoding\" is utf-8, hex or base64, not " + Text.quote(encoding));
         };
     }
 
@@ -236,7 +237,7 @@ final class TransactionScript {
         try {
             return ByteString.copyFrom(Base64.getDecoder().decode(value));
         } catch (IllegalArgumentException e) {
-            throw CommandException.badInput(Values.quoted(value) + " is not base64: " + e.getMessage());
+            throw CommandException.badInput(Text.quote(value) + " is not base64: " + e.getMessage());
         }
     }
 
@@ -248,7 +249,7 @@ final class TransactionScript {
             String name = names.next();
             if (!allowed.contains(name)) {
                 throw CommandException.badInput(
-                        "there is no field " + Values.quoted(name) + " in " + node + "; see 'aitta txn --help'");
+                        "there is no field " + Text.quote(name) + " in " + node + "; see 'aitta txn --help'");
             }
         }
     }

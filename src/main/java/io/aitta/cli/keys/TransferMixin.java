@@ -1,7 +1,7 @@
 package io.aitta.cli.keys;
 
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.RowFormat;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
@@ -54,10 +54,10 @@ final class TransferMixin {
         if (format != null) {
             return RowFormat.named(format)
                     .orElseThrow(
-                            () -> CommandException.badInput("--format is jsonl or csv, not " + Values.quoted(format)));
+                            () -> CommandException.badInput("--format is jsonl or csv, not " + Text.quote(format)));
         }
         return RowFormat.ofFile(file)
-                .orElseThrow(() -> CommandException.badInput("the name " + Values.quoted(file)
+                .orElseThrow(() -> CommandException.badInput("the name " + Text.quote(file)
                         + " does not show the format; add --format jsonl or --format csv"));
     }
 }

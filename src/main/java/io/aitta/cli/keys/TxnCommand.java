@@ -8,6 +8,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.Transaction;
 import io.aitta.client.TransactionResult;
 import io.aitta.client.VersionedValue;
@@ -89,7 +90,7 @@ final class TxnCommand extends CliCommand {
 
     private TransactionScript script() {
         if (dash != null && !dash.equals("-")) {
-            throw CommandException.badInput("unexpected argument " + Values.quoted(dash)
+            throw CommandException.badInput("unexpected argument " + Text.quote(dash)
                     + "; conditions and operations come after --if, --then and --else");
         }
         boolean words = !conditions.isEmpty() || !thenOperations.isEmpty() || !elseOperations.isEmpty();

@@ -8,6 +8,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.AittaException;
 import io.aitta.client.Change;
 import io.aitta.client.ChangeFeed;
@@ -153,7 +154,7 @@ final class WatchCommand extends CliCommand {
             return Values.token(token);
         } catch (IllegalArgumentException e) {
             throw CommandException.badInput(
-                    "--from-token takes what a watch printed at its end, not " + Values.quoted(token));
+                    "--from-token takes what a watch printed at its end, not " + Text.quote(token));
         }
     }
 

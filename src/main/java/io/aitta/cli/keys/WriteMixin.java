@@ -3,8 +3,8 @@ package io.aitta.cli.keys;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
+import io.aitta.cli.text.Text;
 import io.aitta.client.Acknowledgement;
 import io.aitta.client.AittaTable;
 import java.util.ArrayList;
@@ -41,7 +41,7 @@ public final class WriteMixin {
         if (acknowledgement.equals("fast")) {
             return true;
         }
-        throw CommandException.badInput("--ack is quorum or fast, not " + Values.quoted(acknowledgement));
+        throw CommandException.badInput("--ack is quorum or fast, not " + Text.quote(acknowledgement));
     }
 
     /** Reports a write with {@code --ack fast}, whose result is unknown. */

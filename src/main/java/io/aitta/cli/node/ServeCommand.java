@@ -2,7 +2,7 @@ package io.aitta.cli.node;
 
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
-import io.aitta.cli.command.Values;
+import io.aitta.cli.text.Text;
 import io.aitta.client.Endpoint;
 import io.aitta.node.Main;
 import io.aitta.node.config.ServeOptions;
@@ -132,14 +132,14 @@ public final class ServeCommand implements Callable<Integer> {
     /** Returns the settings from the options, after checks. */
     public ServeOptions options() {
         if (config != null && !Files.isReadable(config)) {
-            throw CommandException.badInput("--config: there is no readable file " + Values.quoted(config.toString()));
+            throw CommandException.badInput("--config: there is no readable file " + Text.quote(config.toString()));
         }
         for (String seed : seeds) {
             checkSeed(seed);
         }
         for (String key : overrides.keySet()) {
             if (!key.startsWith("aitta.")) {
-                throw CommandException.badInput("-D sets keys that begin with 'aitta.', not " + Values.quoted(key));
+                throw CommandException.badInput("-D sets keys that begin with 'aitta.', not " + Text.quote(key));
             }
         }
         var keys = new LinkedHashMap<>(overrides);

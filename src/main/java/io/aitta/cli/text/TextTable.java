@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 
 /**
  * Text in columns. A column is as wide as its widest cell. Columns that contain only numbers are aligned to the right.
- * An empty cell is shown as a dash.
+ * An empty cell is shown as a dash, and an enum constant by its {@link Text#label}.
  *
  * @param <T> the type of the items; each has a row
  */
@@ -30,7 +30,7 @@ public final class TextTable<T> {
         var lines = Stream.generate(StringBuilder::new).limit(rows.size() + 1).toList();
         for (Column<T> column : columns) {
             var cells = new ArrayList<>(List.of(column.heading));
-            rows.forEach(row -> cells.add(orDash(String.valueOf(column.cell.apply(row)))));
+            rows.forEach(row -> cells.add(text(column.cell.apply(row))));
             int width = cells.stream().mapToInt(String::length).max().orElseThrow();
             boolean numeric =
                     cells.stream().skip(1).allMatch(cell -> cell.chars().allMatch(Character::isDigit));
@@ -47,7 +47,7 @@ public final class TextTable<T> {
                 .collect(Collectors.joining());
     }
 
-    public static String orDash(String text) {
-        return text.isEmpty() ? "-" : text;
+    private static String text(Object cell) {
+        return cell instanceof Enum<?> constant ? Text.label(constant) : Text.orDash(String.valueOf(cell));
     }
 }

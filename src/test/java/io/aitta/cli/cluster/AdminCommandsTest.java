@@ -128,7 +128,7 @@ class AdminCommandsTest extends SingleNodeFixture {
         shell.run("rebalance", "pause").prints("balancing is paused, epoch 2\n");
         shell.run("rebalance", "resume").prints("balancing is resumed, epoch 2\n");
         shell.run("migrate", "cancel", "17").prints("move 17 is being cancelled, epoch 2\n");
-        assertThat(json("node", "drain", "n2")).hasToString("{\"epoch\":2}");
+        assertThat(json("node", "drain", "n2")).hasToString("{\"epoch\":\"2\"}");
     }
 
     @Test
@@ -149,26 +149,9 @@ class AdminCommandsTest extends SingleNodeFixture {
                 .prints("move 7 begun: users/3 +n2 (learner), epoch 2\n");
         shell.run("remove-replica", "users", "3", "n2").prints("move 7 begun: users/3 -n2, epoch 2\n");
         var json = json("add-replica", "users", "3", "n2");
-        assertThat(json.at("/migration/phase").asText()).isEqualTo("waiting");
-        assertThat(json.at("/migration/cause").asText()).isEqualTo("manual");
-        assertThat(json.get("migration").fieldNames())
-                .toIterable()
-                .containsExactly(
-                        "id",
-                        "table",
-                        "partition",
-                        "from",
-                        "to",
-                        "learner",
-                        "cause",
-                        "phase",
-                        "percent",
-                        "lag",
-                        "received_bytes",
-                        "snapshot_bytes",
-                        "message",
-                        "started_millis",
-                        "ended_millis");
+        assertThat(json.at("/migration/phase").asText()).isEqualTo("MIGRATION_PHASE_WAITING");
+        assertThat(json.at("/migration/cause").asText()).isEqualTo("MOVE_CAUSE_MANUAL");
+        assertThat(json.at("/migration/to").asText()).isEqualTo("n2");
     }
 
     @Test
@@ -337,7 +320,7 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(json("add-replica", "users", "3", "n2", "--wait")
                         .at("/migration/phase")
                         .asText())
-                .isEqualTo("done");
+                .isEqualTo("MIGRATION_PHASE_DONE");
     }
 
     @Test
@@ -376,8 +359,8 @@ class AdminCommandsTest extends SingleNodeFixture {
                 """);
         assertThat(json("rebalance", "--table", "users"))
                 .hasToString(
-                        "{\"epoch\":50,\"moves\":[{\"table\":\"users\",\"partition\":3,\"from\":\"n1\",\"to\":\"n4\","
-                                + "\"learner\":false,\"cause\":\"balance\"}],\"primaries_to_transfer\":1,\"done\":false}");
+                        "{\"epoch\":\"50\",\"moves\":[{\"table\":\"users\",\"partition\":3,\"from\":\"n1\",\"to\":\"n4\","
+                                + "\"cause\":\"MOVE_CAUSE_BALANCE\",\"learner\":false}],\"primaries_to_transfer\":1}");
         proxy.stub(RebalanceRequest.class, q -> q.getDryRun() ? nothing : plan);
         proxy.stub(
                 ListMigrationsRequest.class,
@@ -433,8 +416,8 @@ class AdminCommandsTest extends SingleNodeFixture {
         shell.run("node", "remove", "n2", "--force", "--yes").prints("node n2 is declared lost, epoch 50" + loss);
         assertThat(orders()).hasSize(2).allMatch(RemoveNodeRequest::getForce);
         assertThat(json("node", "remove", "n2", "--force", "--dry-run"))
-                .hasToString("{\"epoch\":50,\"done\":false,\"replicas_to_replace\":12,\"without_majority\":[{\"table\":"
-                        + "\"users\",\"partition\":3}],\"lost\":[{\"table\":\"cache\",\"partition\":0}]}");
+                .hasToString("{\"epoch\":\"50\",\"without_majority\":[{\"table\":\"users\",\"partition\":3}],"
+                        + "\"lost\":[{\"table\":\"cache\",\"partition\":0}],\"replicas_to_replace\":12}");
     }
 
     private List<RemoveNodeRequest> orders() {

@@ -60,10 +60,13 @@ class CheckCommandTest extends SingleNodeFixture {
         result.prints("healthy: 1 nodes, 2 partitions, 6 replicas, epoch 50\n");
         assertThat(result.status()).isZero();
         assertThat(shell.run("-o", "json", "check").out())
-                .isEqualTo("{\"verdict\":\"healthy\",\"epoch\":50,\"partitions\":2,\"replicas\":6,\"findings\":[],"
-                        + "\"findings_left_out\":0,\"nodes\":[{\"node\":\"n1\",\"responded\":true,\"epoch\":50,"
-                        + "\"clock_ahead_millis\":-3,\"clock_uncertainty_millis\":1,"
-                        + "\"disks\":[{\"path\":\"/data\",\"free_bytes\":5,\"total_bytes\":10}]}]}\n");
+                .isEqualTo(
+                        """
+                        {"verdict":"CHECK_VERDICT_HEALTHY","epoch":"50","partitions":2,"replicas":6,"findings":[],\
+                        "findings_left_out":0,"nodes":[{"node":"n1","state":"NODE_STATE_UNSPECIFIED",\
+                        "responded":true,"epoch":"50","clock_ahead_millis":"-3","clock_uncertainty_millis":"1",\
+                        "disks":[{"path":"/data","free_bytes":"5","total_bytes":"10"}]}]}
+                        """);
     }
 
     @Test
@@ -110,7 +113,7 @@ class CheckCommandTest extends SingleNodeFixture {
                 and 3 more
                 """);
         var json = new ObjectMapper().readTree(shell.run("-o", "json", "check").out());
-        assertThat(json.at("/findings/0/check").asText()).isEqualTo("partition");
+        assertThat(json.at("/findings/0/kind").asText()).isEqualTo("CHECK_KIND_PARTITION");
         assertThat(json.at("/findings/0/partition").asInt(-1)).isZero();
         assertThat(json.at("/findings/1").has("partition")).isFalse();
     }
@@ -149,7 +152,7 @@ class CheckCommandTest extends SingleNodeFixture {
                 .readTree(shell.run("-o", "json", "-t", "users", "check", "--deep")
                         .out());
         assertThat(json.at("/deep/different").asInt()).isEqualTo(1);
-        assertThat(json.at("/deep/problems/0/replicas/1/result").asText()).isEqualTo("different");
+        assertThat(json.at("/deep/problems/0/replicas/1/result").asText()).isEqualTo("COMPARISON_RESULT_DIFFERENT");
         assertThat(shell.run("-t", "nosuch", "check", "--deep").status()).isEqualTo(1);
     }
 

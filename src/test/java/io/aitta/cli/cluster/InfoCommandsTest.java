@@ -92,7 +92,7 @@ class InfoCommandsTest extends SingleNodeFixture {
         assertThat(json.at("/traffic/reads_per_second").asDouble()).isEqualTo(1_234.4);
         assertThat(json.at("/tables/0/under_replicated").asInt()).isEqualTo(2);
         assertThat(json.at("/nodes/0/disk_free_bytes").asLong()).isEqualTo(4L << 30);
-        assertThat(json.at("/nodes/1/state").asText()).isEqualTo("down");
+        assertThat(json.at("/nodes/1/state").asText()).isEqualTo("NODE_STATE_DOWN");
         assertThat(json.at("/nodes/1/responded").asBoolean()).isFalse();
     }
 
@@ -141,8 +141,8 @@ class InfoCommandsTest extends SingleNodeFixture {
         var json =
                 new ObjectMapper().readTree(shell.run("-o", "json", "slow-log").out());
         assertThat(json.at("/requests/0/stages/journal_millis").asDouble()).isEqualTo(99.96);
-        assertThat(json.at("/requests/1/stages").isNull()).isTrue();
-        assertThat(json.at("/requests/1/partition").isNull()).isTrue();
+        assertThat(json.at("/requests/1/stages").isMissingNode()).isTrue();
+        assertThat(json.at("/requests/1/partition").isMissingNode()).isTrue();
     }
 
     @Test

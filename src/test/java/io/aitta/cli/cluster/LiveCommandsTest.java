@@ -169,7 +169,7 @@ class LiveCommandsTest extends SingleNodeFixture {
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "node", "describe", "n1").out());
         assertThat(json.at("/node/load/store_bytes").asLong()).isEqualTo(5_000_000_000L);
-        assertThat(json.at("/partitions/0/replicas/1/lag").asLong()).isEqualTo(12);
+        assertThat(json.at("/partitions/0/replicas/1/state/lag").asLong()).isEqualTo(12);
         assertThat(json.at("/migrations/0/percent").asInt()).isEqualTo(50);
     }
 
@@ -219,10 +219,9 @@ class LiveCommandsTest extends SingleNodeFixture {
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "partition", "list", "--live").out());
-        assertThat(json.at("/partitions/1/state").asText()).isEqualTo("slowdown");
+        assertThat(json.at("/partitions/1/state").asText()).isEqualTo("PARTITION_STATE_SLOWDOWN");
         assertThat(json.at("/partitions/1/replicas/1").toString())
-                .isEqualTo("{\"node\":\"n2\",\"role\":\"secondary\",\"known\":false,\"term\":0,\"log_index\":0,"
-                        + "\"applied_index\":0,\"lag\":0,\"failed\":false,\"receiving_snapshot\":false,\"restored\":false}");
+                .isEqualTo("{\"node\":\"n2\",\"role\":\"ROLE_SECONDARY\"}");
         shell.run("partition", "list", "--table", "users");
         assertThat(proxy.received(ListPartitionsRequest.class))
                 .extracting(received -> ((ListPartitionsRequest) received.request()).getTable())
@@ -256,8 +255,8 @@ class LiveCommandsTest extends SingleNodeFixture {
         shell.run("meta", "list").prints(text);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "meta", "list").out());
-        assertThat(json.at("/migration/phase").asText()).isEqualTo("slowing_down");
-        assertThat(json.at("/partition/state").asText()).isEqualTo("active");
+        assertThat(json.at("/migration/phase").asText()).isEqualTo("MIGRATION_PHASE_SLOWING_DOWN");
+        assertThat(json.at("/partition/state").asText()).isEqualTo("PARTITION_STATE_ACTIVE");
     }
 
     // ---- moves --------------------------------------------------------------------------------------------------
@@ -325,7 +324,7 @@ class LiveCommandsTest extends SingleNodeFixture {
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         var result = shell.run("-o", "json", "migrations", "--follow", "--all", "--until-done");
-        assertThat(result.out().lines()).hasSize(2).allMatch(line -> line.startsWith("{\"epoch\":50,\"migrations\":["));
+        assertThat(result.out().lines()).hasSize(2).allMatch(line -> line.startsWith("{\"epoch\":\"50\",\"migrations\":["));
     }
 
     /** An error from the cluster ends {@code --follow} here. A user would press Ctrl-C. */
@@ -362,7 +361,7 @@ class LiveCommandsTest extends SingleNodeFixture {
             return response.setEpoch(asked.get() < 3 ? 50 : 51).build();
         });
         var result = shell.run("-o", "json", "partition", "list", "--live", "--follow");
-        assertThat(result.out().lines()).hasSize(2).first().asString().startsWith("{\"epoch\":50,\"partitions\":[");
+        assertThat(result.out().lines()).hasSize(2).first().asString().startsWith("{\"epoch\":\"50\",\"partitions\":[");
         assertThat(asked).hasValue(3);
     }
 
@@ -418,17 +417,9 @@ class LiveCommandsTest extends SingleNodeFixture {
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "query", "--diff", "17").out());
-        assertThat(json.fieldNames())
-                .toIterable()
-                .containsExactly(
-                        "from_epoch",
-                        "to_epoch",
-                        "history",
-                        "nodes",
-                        "tables",
-                        "partitions",
-                        "removed_nodes",
-                        "removed_tables");
+        assertThat(json.at("/changes/base_epoch").asLong()).isEqualTo(17);
+        assertThat(json.at("/changes/epoch").asLong()).isEqualTo(19);
+        assertThat(json.at("/changes/removed_nodes/0").asText()).isEqualTo("n2");
         assertThat(json.at("/history/0/changes/1").asText()).isEqualTo("table cache is dropped");
         assertThat(proxy.received(DiffTopologyRequest.class))
                 .extracting(Object::toString)

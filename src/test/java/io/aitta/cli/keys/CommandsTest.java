@@ -10,6 +10,8 @@ import io.aitta.cli.Shell.Result;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.KeyError;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -17,6 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Timeout(30)
 class CommandsTest extends SingleNodeFixture {
@@ -195,17 +199,35 @@ class CommandsTest extends SingleNodeFixture {
                 """
                         .formatted(epoch));
         assertThat(json("table", "describe", "t").at("/partitions/1/replicas/0"))
-                .isEqualTo(tree("{'node':'n1','role':'primary'}"));
+                .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
         assertThat(json("table", "list").at("/tables/2"))
-                .isEqualTo(tree("{'name':'t','partitions':2,'replicas':1,'created_epoch':" + epoch + ",'options':"
-                        + "{'default_time_to_live_millis':0,'default_read_consistency':'strong','max_value_bytes':0},"
-                        + "'learners':{},'under_replicated':0}"));
+                .isEqualTo(tree("{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
+                        + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
+                        + "'max_value_bytes':0},'learners':{},'under_replicated':0}"));
         expect(shell.run("table", "drop", "t", "--yes"), 0, "table t dropped, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "drop", "t", "--yes").status()).isEqualTo(1);
         assertThat(shell.run("table", "describe", "t").status()).isEqualTo(1);
         assertThat(json("table", "create", "u").fieldNames())
                 .toIterable()
                 .containsExactly("epoch", "table", "partitions_not_ready");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "topology, topology",
+        "node list, nodes",
+        "table list, tables",
+        "table describe default, tables/default",
+        "partition list default, partitions?table=default",
+        "migrations, migrations"
+    })
+    void theJsonOfAnAdminCommandIsThatOfTheHttpApi(String command, String path) throws Exception {
+        var address = aitta.httpAddress();
+        var uri = URI.create("http://" + address.getHostString() + ":" + address.getPort() + "/aitta/v1/" + path);
+        try (var body = uri.toURL().openStream()) {
+            String expected = new String(body.readAllBytes(), StandardCharsets.UTF_8).strip();
+            shell.runLine("-o json " + command).prints(expected + "\n");
+        }
     }
 
     @Test
@@ -221,37 +243,6 @@ class CommandsTest extends SingleNodeFixture {
                     .contains("default          0     1  n2       n3, n1       -");
             assertThat(text.out().lines()).allMatch(line -> line.length() <= 100);
         }
-        assertThat(json("topology").fieldNames())
-                .toIterable()
-                .containsExactly(
-                        "epoch",
-                        "cluster_id",
-                        "orchestrator_node",
-                        "balancing_paused",
-                        "nodes",
-                        "tables",
-                        "partitions");
-        assertThat(json("node", "list").at("/nodes/0").fieldNames())
-                .toIterable()
-                .containsExactly(
-                        "id",
-                        "state",
-                        "zone",
-                        "weight",
-                        "grpc_endpoint",
-                        "cluster_endpoint",
-                        "http_endpoint",
-                        "primaries",
-                        "secondaries",
-                        "learners",
-                        "draining",
-                        "lost",
-                        "replaced_by",
-                        "fault",
-                        "fault_message");
-        assertThat(json("partition", "list", "default").at("/partitions/0").fieldNames())
-                .toIterable()
-                .containsExactly("table", "partition", "term", "replicas", "replicas_wanted", "migration");
         assertThat(shell.run("partition", "list").out().lines()).hasSize(3);
         assertThat(shell.run("partition", "list", "nosuch").status()).isEqualTo(1);
     }

@@ -266,8 +266,8 @@ class OneKeyCommandsTest extends SingleNodeFixture {
                 "--default-consistency",
                 "eventual");
         assertThat(created.out())
-                .contains("\"options\":{\"default_time_to_live_millis\":604800000,"
-                        + "\"default_read_consistency\":\"eventual\",\"max_value_bytes\":65536}");
+                .contains("\"options\":{\"default_time_to_live_millis\":\"604800000\","
+                        + "\"default_read_consistency\":\"READ_CONSISTENCY_EVENTUAL\",\"max_value_bytes\":65536}");
         shell.run("table", "alter", "t", "--default-ttl", "never", "--max-value-size", "100")
                 .prints("table t altered, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "describe", "t").out()).contains("never        eventual       100B");

@@ -2,9 +2,9 @@ package io.aitta.cli;
 
 import io.aitta.cli.cluster.ClusterCommands;
 import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.Clients;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ResultStream;
@@ -24,7 +24,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -46,7 +45,7 @@ final class Cli implements AutoCloseable {
     /** Java replaces bytes that are not valid UTF-8 by this character. */
     private static final char NOT_UTF8 = '\uFFFD';
 
-    private static final int MAX_FRAMES_OF_DEFECT = 4;
+    private static final int MAX_STACK_FRAMES = 4;
 
     static {
         // Otherwise picocli searches all jars for Groovy, and builds converters for types that no option has.
@@ -55,24 +54,24 @@ final class Cli implements AutoCloseable {
     }
 
     private final IoStreams io;
-    private Defaults defaults;
+    private CliSettings defaults;
     /** Whether commands are read from standard input. If so, no command can read data from it. */
     private final boolean prompt;
 
     private final Clients clients = new Clients();
 
     Cli(IoStreams io) {
-        this(io, Defaults.of(io.environment()), false);
+        this(io, CliSettings.defaults(io.environment()), false);
     }
 
-    private Cli(IoStreams io, Defaults defaults, boolean prompt) {
+    private Cli(IoStreams io, CliSettings defaults, boolean prompt) {
         this.io = io;
         this.defaults = defaults;
         this.prompt = prompt;
     }
 
     /** Returns an instance for commands that are read from standard input. */
-    static Cli forPrompt(IoStreams io, Defaults defaults) {
+    static Cli forPrompt(IoStreams io, CliSettings defaults) {
         return new Cli(io, defaults, true);
     }
 
@@ -100,7 +99,7 @@ final class Cli implements AutoCloseable {
     private int notWritten(String problem) {
         if (problem.contains("Broken pipe")) {
             // The program that reads the output has exited, as in 'aitta scan | head'. This needs no message.
-            return ExitStatus.READER_GONE;
+            return ExitStatus.BROKEN_PIPE;
         }
         io.err().println("aitta: the output could not be written, or not all of it: " + problem);
         return ExitStatus.OUTCOME_UNKNOWN;
@@ -148,7 +147,7 @@ final class Cli implements AutoCloseable {
             serve.setPosixClusteredShortOptionsAllowed(true);
         }
         root.registerConverter(Path.class, Cli::path);
-        root.registerConverter(Duration.class, Durations::aboveZero);
+        root.registerConverter(Duration.class, Durations::parsePositive);
         eachCommand(root, this::prepare);
         root.setOut(new PrintWriter(io.out(), true));
         root.setErr(new PrintWriter(io.err(), true));
@@ -175,7 +174,7 @@ final class Cli implements AutoCloseable {
     }
 
     private void use(String table) {
-        defaults = new Defaults(defaults.endpoints(), defaults.login(), table, defaults.output(), defaults.timeout());
+        defaults = new CliSettings(defaults.endpoints(), defaults.security(), table, defaults.output(), defaults.timeout());
     }
 
     /** Returns the table for commands that do not name one. */
@@ -201,9 +200,8 @@ final class Cli implements AutoCloseable {
         return new NameCache(
                 () -> {
                     try {
-                        var admin = clients.of(defaults.parsedEndpoints(), defaults.login())
-                                .admin()
-                                .withDeadlineAfter(defaults.timeout().toNanos(), TimeUnit.NANOSECONDS);
+                        var client = clients.of(defaults.parsedEndpoints(), defaults.security());
+                        var admin = Clients.admin(client, defaults.timeout());
                         return CompletableFuture.supplyAsync(() -> request.apply(admin));
                     } catch (CommandException e) {
                         return CompletableFuture.failedFuture(e);
@@ -251,11 +249,11 @@ final class Cli implements AutoCloseable {
             Thread.currentThread().interrupt(); // the prompt checks this flag
             return fail(command, ExitStatus.INTERRUPTED, "interrupted");
         }
-        return fail(command, ExitStatus.OUTCOME_UNKNOWN, "this is a defect of aitta; please report it: " + defect(e));
+        return fail(command, ExitStatus.OUTCOME_UNKNOWN, "internal error; please report it: " + describeBug(e));
     }
 
     /** Describes an unexpected exception in one line, with the lines of Aitta's code that led to it. */
-    private static String defect(Throwable failure) {
+    private static String describeBug(Throwable failure) {
         Throwable cause = failure;
         while (cause.getCause() != null) {
             cause = cause.getCause();
@@ -263,7 +261,7 @@ final class Cli implements AutoCloseable {
         return cause.toString().replaceAll("\\s+", " ")
                 + Stream.of(cause.getStackTrace())
                         .filter(frame -> frame.getClassName().startsWith("io.aitta."))
-                        .limit(MAX_FRAMES_OF_DEFECT)
+                        .limit(MAX_STACK_FRAMES)
                         .map(frame -> " < " + frame.getFileName() + ":" + frame.getLineNumber())
                         .collect(Collectors.joining());
     }

@@ -20,7 +20,7 @@ final class CommandCompleter implements Completer {
     /** The parameter labels that stand for a node. */
     private static final Set<String> NODES = Set.of("NODE", "OLD", "NEW", "FROM", "TO");
 
-    private static final int MAX_OF_DESCRIPTION = 70;
+    private static final int MAX_DESCRIPTION_LENGTH = 70;
 
     private final CommandSpec root;
     private final NameCache tables;
@@ -131,6 +131,6 @@ final class CommandCompleter implements Completer {
             return null;
         }
         String text = description[0];
-        return text.length() <= MAX_OF_DESCRIPTION ? text : text.substring(0, MAX_OF_DESCRIPTION - 3) + "...";
+        return text.length() <= MAX_DESCRIPTION_LENGTH ? text : text.substring(0, MAX_DESCRIPTION_LENGTH - 3) + "...";
     }
 }

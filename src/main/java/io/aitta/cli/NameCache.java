@@ -18,7 +18,7 @@ final class NameCache {
 
     private final Supplier<CompletionStage<List<String>>> cluster;
     private final LongSupplier nanoClock;
-    private final AtomicBoolean asking = new AtomicBoolean();
+    private final AtomicBoolean fetching = new AtomicBoolean();
     /** The last names; null before the first response. */
     private volatile Response response;
 
@@ -32,19 +32,19 @@ final class NameCache {
     List<String> known() {
         Response last = response;
         boolean old = last == null || nanoClock.getAsLong() - last.atNanos > FRESH_NANOS;
-        if (old && asking.compareAndSet(false, true)) {
-            ask();
+        if (old && fetching.compareAndSet(false, true)) {
+            fetch();
             last = response;
         }
         return last == null ? List.of() : last.names;
     }
 
-    private void ask() {
+    private void fetch() {
         cluster.get().whenComplete((names, failure) -> {
             // Commands report such failures. For completion, old names are better than none.
             List<String> before = response == null ? List.of() : response.names;
             response = new Response(failure == null ? List.copyOf(names) : before, nanoClock.getAsLong());
-            asking.set(false);
+            fetching.set(false);
         });
     }
 }

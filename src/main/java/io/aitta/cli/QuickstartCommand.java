@@ -1,9 +1,9 @@
 package io.aitta.cli;
 
 import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ConnectionSecurity;
-import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.node.CdsArchive;
@@ -97,15 +97,15 @@ final class QuickstartCommand extends CliCommand {
                     cluster.endpoints().stream().map(Endpoint::toString).collect(Collectors.joining(","));
             printReady(plans, data, (System.nanoTime() - begin) / 1e9, endpoints);
             archiver.start();
-            Defaults options = common();
-            var local = new Defaults(
+            CliSettings options = settings();
+            var local = new CliSettings(
                     endpoints,
                     new ConnectionSecurity(false, "", ""),
                     options.table(),
                     options.output(),
                     options.timeout());
             status = ReplLoop.run(io(), local);
-            cluster.crashes().forEach(this::complain);
+            cluster.crashes().forEach(this::warn);
         }
         if (archiver.isAlive()) {
             io().err().println("writing CDS archives, once, to start faster from now on ...");
@@ -134,7 +134,7 @@ final class QuickstartCommand extends CliCommand {
                         removed);
         plans.forEach(node -> io().err().println("  " + node.addresses()));
         if (io().terminal()) {
-            String where = Defaults.of(Map.of()).endpoints().equals(NodePlan.HOST + ":" + basePort)
+            String where = CliSettings.defaults(Map.of()).endpoints().equals(NodePlan.HOST + ":" + basePort)
                     ? ""
                     : " --endpoints " + endpoints;
             io().err()
@@ -149,7 +149,7 @@ final class QuickstartCommand extends CliCommand {
                     ? Files.createTempDirectory("aitta-quickstart-")
                     : Files.createDirectories(dataDir.toAbsolutePath().normalize(), DataDirectory.OF_OWNER);
         } catch (IOException e) {
-            throw CommandException.badInput("--data-dir: a directory cannot be made there: " + ValueFiles.why(e));
+            throw CommandException.badInput("--data-dir: a directory cannot be made there: " + ValueFiles.describe(e));
         }
     }
 
@@ -166,7 +166,7 @@ final class QuickstartCommand extends CliCommand {
                 "-XX:+ExitOnOutOfMemoryError",
                 // If the common pool has only one thread, CompletableFuture starts a new thread for every asynchronous
                 // stage.
-                "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4"));
+                "-Djava.util.concurrent.ForkJoinPool.settings.parallelism=4"));
         command.addAll(HugePages.option());
         archive.ifPresent(classes -> command.addAll(classes.jvmOptions(isFirst)));
         String javaOptions = io().environment().getOrDefault("AITTA_JAVA_OPTS", nodeOptions());

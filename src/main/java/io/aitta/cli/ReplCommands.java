@@ -38,7 +38,7 @@ final class ReplCommands {
     static final class ReplCommand extends CliCommand {
         @Override
         public Integer call() {
-            return ReplLoop.run(io(), common());
+            return ReplLoop.run(io(), settings());
         }
     }
 

@@ -1,7 +1,7 @@
 package io.aitta.cli;
 
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ShellWords;
@@ -39,7 +39,7 @@ final class ReplLoop {
     }
 
     /** Runs a prompt whose commands use these defaults. Returns the exit status of the last command. */
-    static int run(IoStreams io, Defaults defaults) {
+    static int run(IoStreams io, CliSettings defaults) {
         try (var cli = Cli.forPrompt(io, defaults)) {
             return new ReplLoop(cli, io).run();
         }
@@ -130,7 +130,7 @@ final class ReplLoop {
 
     /** Returns the prompt's text, with the table unless that is the default one. */
     private String prompt() {
-        String table = cli.table().equals(Defaults.TABLE) ? "" : ":" + cli.table();
+        String table = cli.table().equals(CliSettings.DEFAULT_TABLE) ? "" : ":" + cli.table();
         return io.colours()
                 ? new AttributedStringBuilder()
                         .styled(AttributedStyle.BOLD.foreground(AttributedStyle.CYAN), "aitta" + table)
@@ -142,7 +142,7 @@ final class ReplLoop {
     private boolean continuesAfter(String line) {
         List<String> words;
         try {
-            words = ShellWords.of(line);
+            words = ShellWords.split(line);
         } catch (CommandException e) {
             io.err().println("aitta: " + e.getMessage());
             status = e.status();
@@ -155,6 +155,6 @@ final class ReplLoop {
             return false;
         }
         status = cli.run(words.toArray(String[]::new));
-        return status != ExitStatus.READER_GONE;
+        return status != ExitStatus.BROKEN_PIPE;
     }
 }

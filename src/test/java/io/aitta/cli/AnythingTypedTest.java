@@ -34,7 +34,7 @@ class AnythingTypedTest {
     private static final Set<String> OPTIONS_LEFT_OUT =
             Set.of("--follow", "--wait", "--help", "--endpoints", "--timeout", "--tls");
 
-    private static final Pattern TRACE = Pattern.compile("defect of aitta|Exception|\\tat ");
+    private static final Pattern TRACE = Pattern.compile("internal error|Exception|\\tat ");
     private static final Set<String> FILES = Set.of("FILE", "F", "DIR", "D");
 
     private static final List<String> WORDS = List.of(

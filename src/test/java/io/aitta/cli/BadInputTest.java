@@ -182,7 +182,7 @@ class BadInputTest {
     @ParameterizedTest(name = "aitta {0}")
     @MethodSource("wrongLines")
     void isExitCode2AndOneSentenceThatHelps(String line, String message) {
-        var result = shell.run(ShellWords.of(line).toArray(String[]::new));
+        var result = shell.run(ShellWords.split(line).toArray(String[]::new));
         assertThat(result.err()).contains(message);
         assertThat(result.err().lines()).hasSize(1);
         assertThat(result.out()).isEmpty();
@@ -227,7 +227,7 @@ class BadInputTest {
     void theFlagsOfServeBecomeItsOptions() {
         var command = new ServeCommand();
         new CommandLine(command)
-                .parseArgs(ShellWords.of("--node-id n1 --data-dir /d --host h --grpc-port 0 --seeds a:1,b:2 --zone z"
+                .parseArgs(ShellWords.split("--node-id n1 --data-dir /d --host h --grpc-port 0 --seeds a:1,b:2 --zone z"
                                 + " --weight 50 -D aitta.x.y=1 -D aitta.z=a=b")
                         .toArray(String[]::new));
         var options = command.options();

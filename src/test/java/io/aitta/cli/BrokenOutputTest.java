@@ -82,13 +82,13 @@ class BrokenOutputTest extends SingleNodeFixture {
         var err = new ByteArrayOutputStream();
         var io = new IoStreams(
                 new ByteArrayInputStream(new byte[0]),
-                IoStreams.responsesTo(out),
+                IoStreams.resultsTo(out),
                 new PrintStream(err, true, StandardCharsets.UTF_8),
                 Map.of("AITTA_ENDPOINTS", endpoints()),
                 false);
         int status;
         try (var cli = new Cli(io)) {
-            status = cli.run(ShellWords.of(line).toArray(String[]::new));
+            status = cli.run(ShellWords.split(line).toArray(String[]::new));
         }
         return new Shell.Result(status, new byte[0], err.toString(StandardCharsets.UTF_8));
     }

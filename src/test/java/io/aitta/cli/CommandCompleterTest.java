@@ -2,7 +2,7 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.IoStreams;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +24,7 @@ class CommandCompleterTest {
     private final NameCache nodes =
             new NameCache(() -> CompletableFuture.completedFuture(List.of("n1", "n2")), nanos::get);
     private final Cli cli =
-            Cli.forPrompt(new IoStreams(System.in, System.out, System.err, Map.of(), false), Defaults.of(Map.of()));
+            Cli.forPrompt(new IoStreams(System.in, System.out, System.err, Map.of(), false), CliSettings.defaults(Map.of()));
     private final CommandCompleter completer =
             new CommandCompleter(cli.commandLine().getCommandSpec(), tables, nodes);
 

@@ -3,7 +3,7 @@ package io.aitta.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ShellWords;
 import java.util.ArrayList;
@@ -31,7 +31,7 @@ class HelpTest {
     static Stream<CommandLine> commands() {
         var all = new ArrayList<CommandLine>();
         try (var atShell = new Cli(io());
-                var atPrompt = Cli.forPrompt(io(), Defaults.of(Map.of()))) {
+                var atPrompt = Cli.forPrompt(io(), CliSettings.defaults(Map.of()))) {
             collect(atShell.commandLine(), all);
             all.add(atPrompt.commandLine().getSubcommands().get("use"));
         }
@@ -125,14 +125,14 @@ class HelpTest {
      */
     private static List<List<String>> commandsIn(String line) {
         if (line.startsWith("  use ")) {
-            return List.of(ShellWords.of(line));
+            return List.of(ShellWords.split(line));
         }
         var all = new ArrayList<List<String>>();
         Matcher aitta = Pattern.compile("(?<![\\w'/.-]|xargs )aitta ").matcher(line);
         while (aitta.find()) {
             String rest = line.substring(aitta.end());
             Matcher end = END.matcher(rest);
-            all.add(ShellWords.of(end.find() ? rest.substring(0, end.start()) : rest));
+            all.add(ShellWords.split(end.find() ? rest.substring(0, end.start()) : rest));
         }
         assertThat(all).as(line).isNotEmpty();
         return all;

@@ -3,7 +3,7 @@ package io.aitta.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.SingleNodeFixture;
-import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.SetRequest;
@@ -144,7 +144,7 @@ class ReplLoopTest extends SingleNodeFixture {
                 true);
         var typed =
                 new ByteArrayInputStream("frobnicate\nuse orders\nset a 1\nexit\n".getBytes(StandardCharsets.UTF_8));
-        try (var cli = Cli.forPrompt(io, Defaults.of(io.environment()));
+        try (var cli = Cli.forPrompt(io, CliSettings.defaults(io.environment()));
                 var terminal = new DumbTerminal("test", "dumb", typed, screen, StandardCharsets.UTF_8)) {
             new ReplLoop(cli, io).at(terminal);
         }

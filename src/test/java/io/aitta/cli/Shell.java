@@ -2,7 +2,7 @@ package io.aitta.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.cli.command.Defaults;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.command.ShellWords;
 import java.io.ByteArrayInputStream;
@@ -77,7 +77,7 @@ public final class Shell {
     /** Runs the lines of the input in the interactive prompt, without a terminal. */
     public Result prompt() {
         return inside((cli, io) -> {
-            try (var inner = Cli.forPrompt(io, Defaults.of(io.environment()))) {
+            try (var inner = Cli.forPrompt(io, CliSettings.defaults(io.environment()))) {
                 return new ReplLoop(inner, io).run();
             }
         });
@@ -85,7 +85,7 @@ public final class Shell {
 
     /** Splits a line into words as the prompt does, and runs it. */
     public Result runLine(String line) {
-        return run(ShellWords.of(line).toArray(String[]::new));
+        return run(ShellWords.split(line).toArray(String[]::new));
     }
 
     private interface Body {

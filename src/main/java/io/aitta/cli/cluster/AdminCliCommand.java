@@ -44,8 +44,8 @@ abstract class AdminCliCommand extends CliCommand {
     }
 
     /** Prints a sentence about a change of the topology, with the new epoch. */
-    final int changed(String sentence, ChangeResponse response) {
-        return respond(sentence + ", epoch " + response.getEpoch(), response);
+    final int printChange(String sentence, ChangeResponse response) {
+        return printResult(sentence + ", epoch " + response.getEpoch(), response);
     }
 
     final DescribeTableResponse describeTable(String name) {
@@ -86,7 +86,7 @@ abstract class AdminCliCommand extends CliCommand {
                     "there is no terminal for a confirmation; add " + instead + " if that is what you want");
         }
         io().out().flush();
-        io().err().print(prompt + " Type " + expected + " to go on: ");
+        io().err().print(prompt + " Type " + expected + " to continue: ");
         io().err().flush();
         if (!typedLine().strip().equals(expected)) {
             throw CommandException.notFound("nothing was done");
@@ -109,19 +109,19 @@ abstract class AdminCliCommand extends CliCommand {
     }
 
     /** The base of commands for one node. */
-    abstract static class OfNode extends AdminCliCommand {
+    abstract static class ForNode extends AdminCliCommand {
         @Parameters(index = "0", paramLabel = "NODE", description = "The node.")
         String node;
     }
 
     /** The base of commands for one table. */
-    abstract static class OfTable extends AdminCliCommand {
+    abstract static class ForTable extends AdminCliCommand {
         @Parameters(index = "0", paramLabel = "TABLE", description = "The table.")
         String table;
     }
 
     /** The base of commands for one partition. */
-    abstract static class OfPartition extends OfTable {
+    abstract static class ForPartition extends ForTable {
         @Parameters(index = "1", paramLabel = "PARTITION", description = "The number of the partition, from 0.")
         int partition;
     }
@@ -157,7 +157,7 @@ abstract class AdminCliCommand extends CliCommand {
                 paramLabel = "TIME",
                 description =
                         "With --wait: the longest time to wait, such as 30s or 2h (default: no limit). After it, the "
-                                + "exit code is 1 and the work goes on.")
+                                + "exit code is 1 and the work continues.")
         private Duration within;
 
         boolean isGiven() {

@@ -44,11 +44,11 @@ import picocli.CommandLine.Parameters;
         })
 final class BackupCommand extends CommandGroup {
     /** The base of the commands that read backups. */
-    abstract static class OfBackups extends CliCommand {
+    abstract static class BackupFilesCommand extends CliCommand {
         @Parameters(index = "0", paramLabel = "DIR", description = "The directory with the backups.")
         Path directory;
 
-        abstract int run(BackupDirectory place) throws IOException;
+        abstract int run(BackupDirectory backups) throws IOException;
 
         @Override
         public final Integer call() {
@@ -95,21 +95,21 @@ final class BackupCommand extends CommandGroup {
 
         @Override
         int execute() {
-            var place = new BackupDirectory(directory);
+            var backups = new BackupDirectory(directory);
             var create = new BackupCreator(
-                    place,
-                    BackupSource.of(client(), common().timeout()),
-                    new BackupCreator.Options(namedTable(), full, resume),
+                    backups,
+                    BackupSource.of(client(), settings().timeout()),
+                    new BackupCreator.Options(tableOption(), full, resume),
                     now -> progress.update(now.events(), now.bytes(), now.partitionsDone(), now.partitions()),
-                    this::complain);
+                    this::warn);
             progress.start();
             try (var interrupts = InterruptHandler.onCtrlC(create::stop)) {
                 var made = create.run();
                 progress.finish(made.events(), made.bytes());
-                return report(place, made, progress.elapsed());
+                return report(backups, made, progress.elapsed());
             } catch (IOException e) {
                 throw CommandException.rejected(failed(e).getMessage()
-                        + (Files.isDirectory(place.root())
+                        + (Files.isDirectory(backups.root())
                                 ? "; --resume continues from here, otherwise the next backup starts again"
                                 : ""));
             } catch (BackupException e) {
@@ -117,16 +117,16 @@ final class BackupCommand extends CommandGroup {
             }
         }
 
-        private int report(BackupDirectory place, Manifest made, Duration took) {
+        private int report(BackupDirectory backups, Manifest made, Duration took) {
             String what = made.holdsAllData() ? "keys" : "keys and changes";
-            return respond(
+            return printResult(
                     "backup " + made.number() + " of "
                             + Text.count(made.tables().size(), "table") + ": " + made.events()
                             + " "
-                            + what + ", " + ByteSizes.about(made.bytes()) + ", all written before "
-                            + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.shown(took),
+                            + what + ", " + ByteSizes.approximate(made.bytes()) + ", all written before "
+                            + Instant.ofEpochMilli(made.startedMillis()) + ", in " + Durations.format(took),
                     () -> summary(made)
-                            .put("directory", place.root().toString())
+                            .put("directory", backups.root().toString())
                             .put("millis", took.toMillis()));
         }
     }
@@ -140,26 +140,26 @@ final class BackupCommand extends CommandGroup {
             footerHeading =
                     "JSON: {\"backups\",\"files\",\"bytes\",\"problems\":[..],\"interrupted\"}; interrupted is true if there is an unfinished backup",
             footer = "  aitta backup verify /backups/shop")
-    static final class VerifyCommand extends OfBackups {
+    static final class VerifyCommand extends BackupFilesCommand {
         @Mixin
         private ProgressMixin progress;
 
         @Override
-        int run(BackupDirectory place) throws IOException {
+        int run(BackupDirectory backups) throws IOException {
             int[] files = new int[1];
             progress.start();
-            var report = new BackupVerifier(place, bytes -> progress.update(++files[0], bytes, 0, 0)).run();
+            var report = new BackupVerifier(backups, bytes -> progress.update(++files[0], bytes, 0, 0)).run();
             progress.finish(report.files(), report.bytes());
             if (report.backups() == 0 && report.problems().isEmpty()) {
                 throw CommandException.badInput("no complete backup found in " + Text.quote(directory.toString()));
             }
-            var interrupted = place.interrupted();
+            var interrupted = backups.interrupted();
             interrupted.ifPresent(partial ->
-                    complain(Text.quote(partial.toString()) + " is an unfinished backup and cannot be restored"));
-            report.problems().forEach(this::complain);
-            respond(
+                    warn(Text.quote(partial.toString()) + " is an unfinished backup and cannot be restored"));
+            report.problems().forEach(this::warn);
+            printResult(
                     Text.count(report.backups(), "backup") + ", " + Text.count(report.files(), "file") + ", "
-                            + ByteSizes.about(report.bytes()) + ": "
+                            + ByteSizes.approximate(report.bytes()) + ": "
                             + (report.problems().isEmpty()
                                     ? "no corruption found"
                                     : Text.count(report.problems().size(), "problem")),
@@ -174,10 +174,10 @@ final class BackupCommand extends CommandGroup {
             footerHeading =
                     "JSON: {\"backups\":[{\"number\",\"tables\",\"partitions\",\"whole_partitions\",\"events\",\"bytes\",\"started_millis\"}]}",
             footer = "  aitta backup list /backups/shop")
-    static final class ListCommand extends OfBackups {
+    static final class ListCommand extends BackupFilesCommand {
         @Override
-        int run(BackupDirectory place) throws IOException {
-            var manifests = place.manifests();
+        int run(BackupDirectory backups) throws IOException {
+            var manifests = backups.manifests();
             return print(
                     () -> new TextTable<Manifest>()
                             .column("NUMBER", Manifest::number)
@@ -185,7 +185,7 @@ final class BackupCommand extends CommandGroup {
                             .column("KIND", manifest -> manifest.holdsAllData() ? "whole" : "changes")
                             .column("TABLES", manifest -> manifest.tables().size())
                             .column("EVENTS", Manifest::events)
-                            .column("SIZE", manifest -> ByteSizes.about(manifest.bytes()))
+                            .column("SIZE", manifest -> ByteSizes.approximate(manifest.bytes()))
                             .of(manifests),
                     () -> Json.object().set("backups", Json.array(manifests, BackupCommand::summary)));
         }
@@ -201,7 +201,7 @@ final class BackupCommand extends CommandGroup {
             "timestamp_millis","events","bytes","crc32c"}]}]}; base 0: the file holds everything
             """,
             footer = {"  aitta backup describe /backups/shop", "  aitta -o json backup describe /backups/shop 2"})
-    static final class DescribeCommand extends OfBackups {
+    static final class DescribeCommand extends BackupFilesCommand {
         @Parameters(
                 index = "1",
                 arity = "0..1",
@@ -210,14 +210,14 @@ final class BackupCommand extends CommandGroup {
         private Integer number;
 
         @Override
-        int run(BackupDirectory place) throws IOException {
-            var numbers = place.numbers();
+        int run(BackupDirectory backups) throws IOException {
+            var numbers = backups.numbers();
             if (numbers.isEmpty() || number != null && !numbers.contains(number)) {
                 throw CommandException.notFound(
                         "there is no " + (number == null ? "complete backup" : "backup " + number) + " in "
                                 + Text.quote(directory.toString()));
             }
-            return describe(place.manifest(number != null ? number : numbers.get(numbers.size() - 1)));
+            return describe(backups.manifest(number != null ? number : numbers.get(numbers.size() - 1)));
         }
 
         private int describe(Manifest manifest) {
@@ -230,7 +230,7 @@ final class BackupCommand extends CommandGroup {
                                     .column("WHOLE", table -> wholeFiles(table.files()))
                                     .column("REPLICAS", TableBackup::replicas)
                                     .column("EVENTS", TableBackup::events)
-                                    .column("SIZE", table -> ByteSizes.about(table.bytes()))
+                                    .column("SIZE", table -> ByteSizes.approximate(table.bytes()))
                                     .of(manifest.tables()),
                     () -> summary(manifest)
                             .put("cluster", manifest.clusterId())
@@ -271,6 +271,6 @@ final class BackupCommand extends CommandGroup {
     /** Returns the error for a problem with files or with the cluster. The user can run the command again. */
     static CommandException failed(Exception failure) {
         return CommandException.rejected(
-                failure instanceof IOException of ? "file error: " + ValueFiles.why(of) : failure.getMessage());
+                failure instanceof IOException of ? "file error: " + ValueFiles.describe(of) : failure.getMessage());
     }
 }

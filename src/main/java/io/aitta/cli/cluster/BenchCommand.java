@@ -1,8 +1,8 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.CliSettings;
 import io.aitta.cli.command.CommandException;
-import io.aitta.cli.command.Defaults;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
 import io.aitta.cli.command.Numbers;
@@ -154,14 +154,14 @@ final class BenchCommand extends CliCommand {
     public Integer call() throws InterruptedException {
         BenchPlan plan = plan();
         var output = new BenchOutput(plan, tableName(), transport);
-        Defaults common = common();
+        CliSettings settings = settings();
         var builder = AittaClient.builder()
-                .endpoints(common.parsedEndpoints())
-                .deadline(common.timeout())
+                .endpoints(settings.parsedEndpoints())
+                .deadline(settings.timeout())
                 .pipelining(pipelining());
-        common.login().applyTo(builder);
+        settings.security().applyTo(builder);
         try (AittaClient client = builder.build()) {
-            AittaTable table = writes.over(reads.over(client.table(tableName())));
+            AittaTable table = writes.applyTo(reads.applyTo(client.table(tableName())));
             prepareTable(client);
             return measure(output, table);
         }
@@ -193,7 +193,7 @@ final class BenchCommand extends CliCommand {
 
     private BenchPlan plan() {
         Workload work = named("--workload", workload, Workload.values(), Workload::word);
-        Distribution keysBy = distribution == null
+        Distribution keyDistribution = distribution == null
                 ? work.distribution()
                 : named("--distribution", distribution, Distribution.values(), Distribution::word);
         Numbers.checkWithin("--clients", clients, 1, MAX_CLIENTS);
@@ -207,7 +207,7 @@ final class BenchCommand extends CliCommand {
         }
         if (duration.plus(warmUp).compareTo(MAX_DURATION) > 0) {
             throw CommandException.badInput(
-                    "--duration and --warm-up are at most " + Durations.shown(MAX_DURATION) + " together");
+                    "--duration and --warm-up are at most " + Durations.format(MAX_DURATION) + " together");
         }
         if (work == Workload.F && writes.isFast()) {
             throw CommandException.badInput(
@@ -215,7 +215,7 @@ final class BenchCommand extends CliCommand {
         }
         return new BenchPlan(
                 work,
-                keysBy,
+                keyDistribution,
                 clients,
                 batch,
                 multi,
@@ -225,7 +225,7 @@ final class BenchCommand extends CliCommand {
                 warmUp,
                 target == null ? 0 : target,
                 verify,
-                common().timeout().plusSeconds(1));
+                settings().timeout().plusSeconds(1));
     }
 
     private boolean pipelining() {
@@ -253,27 +253,27 @@ final class BenchCommand extends CliCommand {
 
     /** Returns the table that the user named, otherwise {@code bench}, to keep the default table clean. */
     private String tableName() {
-        String table = common().table();
-        return namedTable().isPresent() || !table.equals(Defaults.TABLE) ? table : TABLE;
+        String table = settings().table();
+        return tableOption().isPresent() || !table.equals(CliSettings.DEFAULT_TABLE) ? table : TABLE;
     }
 
     private void prepareTable(AittaClient client) {
         try {
             var request = DescribeTableRequest.newBuilder().setName(tableName());
             var table = client.admin().describeTable(request.build()).getTable();
-            sameAs("--partitions", partitions, table.getPartitions());
-            sameAs("--replicas", replicas, table.getReplicas());
+            checkMatches("--partitions", partitions, table.getPartitions());
+            checkMatches("--replicas", replicas, table.getReplicas());
         } catch (Rejected e) {
             if (e.kind() != Rejected.Kind.NOT_FOUND) {
                 throw e;
             }
             client.admin()
-                    .createTable(TableCommand.creation(tableName(), partitions, replicas)
+                    .createTable(TableCommand.createRequest(tableName(), partitions, replicas)
                             .build());
         }
     }
 
-    private void sameAs(String option, Integer wanted, int actual) {
+    private void checkMatches(String option, Integer wanted, int actual) {
         if (wanted != null && wanted != actual) {
             throw CommandException.badInput(option + " is " + wanted + ", but table " + Text.quote(tableName())
                     + " exists already and has " + actual + "; drop it, or name another with -t");
@@ -284,7 +284,7 @@ final class BenchCommand extends CliCommand {
     private static final class WarmUp implements picocli.CommandLine.ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
-            return text.equals("0") ? Duration.ZERO : Durations.aboveZero(text);
+            return text.equals("0") ? Duration.ZERO : Durations.parsePositive(text);
         }
     }
 }

@@ -40,7 +40,7 @@ import picocli.CommandLine.Option;
             "A node that reaches no majority of the nodes reports only that, because it may be cut off. "
                     + "The other nodes in --endpoints are then asked.",
             "--deep also compares the data of all replicas, by a checksum at the same log index, while "
-                    + "clients go on. Replicas are read one after the other, limited by "
+                    + "clients continue. Replicas are read one after the other, limited by "
                     + "aitta.replica.snapshot-bandwidth. The exit code is 1 if replicas differ or cannot be compared."
         },
         footerHeading = "--deep adds \"deep\":{\"partitions\",\"equal\",\"different\",\"not_compared\",\"problems\":[..]}. A problem is a\n"
@@ -61,7 +61,7 @@ final class CheckCommand extends CliCommand {
 
     @Override
     public Integer call() {
-        CheckClusterResponse check = MajorityReport.fetch(
+        CheckClusterResponse check = MajorityView.fetch(
                 this,
                 admin -> admin.checkCluster(CheckClusterRequest.getDefaultInstance()),
                 report -> report.getFindingsList().stream()
@@ -71,36 +71,36 @@ final class CheckCommand extends CliCommand {
             print(check, CheckCommand::text);
             return isHealthy ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
         }
-        if (!json()) {
+        if (!isJson()) {
             // The comparison takes long, so the verdict is shown first.
             printText(text(check));
             io().out().flush();
         }
-        List<Compared> compared = compareAll();
+        List<Comparison> compared = compareAll();
         print(() -> deepText(compared), () -> Json.of(check).set("deep", deepJson(compared)));
-        return isHealthy && compared.stream().allMatch(Compared::isEqual) ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+        return isHealthy && compared.stream().allMatch(Comparison::isEqual) ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
     }
 
     /** The result of comparing the replicas of one partition. */
-    record Compared(String table, int partition, CompareReplicasResponse response) {
+    record Comparison(String table, int partition, CompareReplicasResponse response) {
         boolean isEqual() {
             return response.getResult() == ComparisonResult.COMPARISON_RESULT_EQUAL;
         }
     }
 
-    private List<Compared> compareAll() {
+    private List<Comparison> compareAll() {
         List<Table> tables = admin().listTables(ListTablesRequest.getDefaultInstance()).getTablesList().stream()
-                .filter(table -> namedTable().isEmpty() || namedTable().get().equals(table.getName()))
+                .filter(table -> tableOption().isEmpty() || tableOption().get().equals(table.getName()))
                 .toList();
         if (tables.isEmpty()) {
             throw CommandException.notFound(
-                    "there is no table " + Text.quote(namedTable().orElse("")));
+                    "there is no table " + Text.quote(tableOption().orElse("")));
         }
         int all = tables.stream().mapToInt(Table::getPartitions).sum();
-        var compared = new ArrayList<Compared>(all);
+        var compared = new ArrayList<Comparison>(all);
         for (Table table : tables) {
             for (int partition = 0; partition < table.getPartitions(); partition++) {
-                compared.add(new Compared(table.getName(), partition, compare(table.getName(), partition)));
+                compared.add(new Comparison(table.getName(), partition, compare(table.getName(), partition)));
                 progress.update(compared.size(), all, () -> compared.size() + " of " + all + " partitions compared");
             }
         }
@@ -144,12 +144,12 @@ final class CheckCommand extends CliCommand {
 
     // ---- replicas compared --------------------------------------------------------------------------------------
 
-    private static String deepText(List<Compared> compared) {
+    private static String deepText(List<Comparison> compared) {
         var text = new StringBuilder("compared the replicas of " + compared.size() + " partitions: "
-                + with(compared, ComparisonResult.COMPARISON_RESULT_EQUAL) + " equal, "
-                + with(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT) + " different, "
-                + with(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED) + " not compared\n");
-        for (Compared one : compared) {
+                + count(compared, ComparisonResult.COMPARISON_RESULT_EQUAL) + " equal, "
+                + count(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT) + " different, "
+                + count(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED) + " not compared\n");
+        for (Comparison one : compared) {
             for (ReplicaDigest replica : one.response().getReplicasList()) {
                 if (replica.getResult() != ComparisonResult.COMPARISON_RESULT_EQUAL) {
                     text.append(one.table() + "/" + one.partition() + " on node " + replica.getNode()
@@ -163,26 +163,26 @@ final class CheckCommand extends CliCommand {
         return text.toString();
     }
 
-    private static ObjectNode deepJson(List<Compared> compared) {
+    private static ObjectNode deepJson(List<Comparison> compared) {
         ObjectNode json = Json.object()
                 .put("partitions", compared.size())
-                .put("equal", with(compared, ComparisonResult.COMPARISON_RESULT_EQUAL))
-                .put("different", with(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT))
-                .put("not_compared", with(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED));
+                .put("equal", count(compared, ComparisonResult.COMPARISON_RESULT_EQUAL))
+                .put("different", count(compared, ComparisonResult.COMPARISON_RESULT_DIFFERENT))
+                .put("not_compared", count(compared, ComparisonResult.COMPARISON_RESULT_NOT_COMPARED));
         json.set(
                 "problems",
                 Json.array(compared.stream().filter(one -> !one.isEqual()).toList(), CheckCommand::json));
         return json;
     }
 
-    private static ObjectNode json(Compared one) {
+    private static ObjectNode json(Comparison one) {
         return Json.object()
                 .put("table", one.table())
                 .put("partition", one.partition())
                 .setAll(Json.of(one.response()));
     }
 
-    private static long with(List<Compared> compared, ComparisonResult result) {
+    private static long count(List<Comparison> compared, ComparisonResult result) {
         return compared.stream()
                 .filter(one -> one.response().getResult() == result)
                 .count();

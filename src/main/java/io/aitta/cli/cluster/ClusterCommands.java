@@ -49,7 +49,7 @@ public final class ClusterCommands {
             },
             footerHeading = "JSON: {\"table\"}",
             footer = {"  use orders", "  use default"})
-    public static final class UseCommand extends AdminCliCommand.OfTable {
+    public static final class UseCommand extends AdminCliCommand.ForTable {
         private Consumer<String> listener;
 
         /** Sets the listener that gets the name of the table. */
@@ -61,7 +61,7 @@ public final class ClusterCommands {
         int execute() {
             describeTable(table);
             listener.accept(table);
-            return respond("table " + table, () -> Json.object().put("table", table));
+            return printResult("table " + table, () -> Json.object().put("table", table));
         }
     }
 }

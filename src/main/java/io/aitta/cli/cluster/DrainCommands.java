@@ -32,7 +32,7 @@ final class DrainCommands {
             awaitEmpty(command, node, response.getEpoch(), waiting.within());
         }
         String target = replacement.map(name -> " to node " + name).orElse("");
-        return command.changed("node " + node + (wait ? " is empty" : " is being drained" + target), response);
+        return command.printChange("node " + node + (wait ? " is empty" : " is being drained" + target), response);
     }
 
     /** @param replacement empty: all other nodes */
@@ -90,7 +90,7 @@ final class DrainCommands {
                 "  aitta node drain n2 --replacement n5 --wait --within 2h"
             })
     @JsonResponse(ChangeResponse.class)
-    static final class NodeDrainCommand extends AdminCliCommand.OfNode {
+    static final class NodeDrainCommand extends AdminCliCommand.ForNode {
         @Option(
                 names = "--replacement",
                 paramLabel = "NODE",

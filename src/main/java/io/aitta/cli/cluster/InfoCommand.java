@@ -40,14 +40,14 @@ final class InfoCommand extends AdminCliCommand {
     @Override
     int execute() {
         var request = GetInfoRequest.newBuilder()
-                .setTable(namedTable().orElse(""))
+                .setTable(tableOption().orElse(""))
                 .setNode(node == null ? "" : node)
                 .build();
         return follow.print(this, () -> fetch(request), InfoCommand::text);
     }
 
     private GetInfoResponse fetch(GetInfoRequest request) {
-        return MajorityReport.fetch(
+        return MajorityView.fetch(
                 this, admin -> admin.getInfo(request), info -> !info.getMinorityWarning().isEmpty());
     }
 
@@ -59,7 +59,7 @@ final class InfoCommand extends AdminCliCommand {
                 .column("WRITES/S", table -> rate(table.getTraffic().getWritesPerSecond()))
                 .column("P50 P99 MS", table -> writeQuantiles(table.getTraffic()))
                 .column("FAILED/S", table -> rate(table.getTraffic().getFailuresPerSecond()))
-                .column("SIZE", table -> ByteSizes.about(table.getStoreBytes()))
+                .column("SIZE", table -> ByteSizes.approximate(table.getStoreBytes()))
                 .column("PARTITIONS", TableStatus::getPartitions)
                 .column("MAX LAG", TableStatus::getMaxLag)
                 .column("TROUBLE", table -> info.getMinorityWarning().isEmpty() ? trouble(table) : "unknown")
@@ -72,15 +72,15 @@ final class InfoCommand extends AdminCliCommand {
                 .column("FAILED/S", responded(node -> rate(node.getTraffic().getFailuresPerSecond())))
                 .column("KEYS READ/S", responded(node -> rate(node.getKeysReadPerSecond())))
                 .column("OPS/S", responded(node -> rate(node.getOperationsPerSecond())))
-                .column("STORE", responded(node -> ByteSizes.about(node.getStoreBytes())))
-                .column("BINLOGS", responded(node -> ByteSizes.about(node.getJournalBytes())))
+                .column("STORE", responded(node -> ByteSizes.approximate(node.getStoreBytes())))
+                .column("BINLOGS", responded(node -> ByteSizes.approximate(node.getJournalBytes())))
                 .column("DISK FREE", responded(InfoCommand::diskFree))
                 .column("PRIMARIES", NodeStatus::getPrimaries)
                 .column("REPLICAS", node -> node.getPrimaries() + node.getSecondaries() + node.getLearners())
                 .column("MAX LAG", responded(NodeStatus::getMaxLag))
-                .column("UP FOR", responded(node -> Durations.upFor(node.getUptimeMillis())))
+                .column("UP FOR", responded(node -> Durations.formatUptime(node.getUptimeMillis())))
                 .of(info.getNodesList());
-        return MajorityReport.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + "\n" + nodes;
+        return MajorityView.paragraph(info.getMinorityWarning()) + summary(info) + "\n\n" + tables + "\n" + nodes;
     }
 
     /** Returns a cell that is empty if the node did not respond. */
@@ -98,7 +98,7 @@ final class InfoCommand extends AdminCliCommand {
     }
 
     private static String diskFree(NodeStatus node) {
-        return ByteSizes.about(node.getDiskFreeBytes()) + " of " + ByteSizes.about(node.getDiskBytes());
+        return ByteSizes.approximate(node.getDiskFreeBytes()) + " of " + ByteSizes.approximate(node.getDiskBytes());
     }
 
     private static String trouble(TableStatus table) {

@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
         subcommands = {InspectCommand.BinlogCommand.class, InspectCommand.StoreCommand.class})
 final class InspectCommand extends CommandGroup {
     /** The base of both commands. */
-    abstract static class OfDirectory extends CliCommand {
+    abstract static class DataDirectoryCommand extends CliCommand {
         @Parameters(
                 paramLabel = "DIR",
                 description = "The data directory of a stopped node, or only its journal or store.")
@@ -84,7 +84,7 @@ final class InspectCommand extends CommandGroup {
                 "  aitta inspect binlog /var/lib/aitta",
                 "  aitta inspect binlog /var/lib/aitta --partition users/3 --from 1000 --limit 50"
             })
-    static final class BinlogCommand extends OfDirectory {
+    static final class BinlogCommand extends DataDirectoryCommand {
         private static final int MAX_ENTRIES = 100_000;
 
         @Option(
@@ -173,7 +173,7 @@ final class InspectCommand extends CommandGroup {
                   "problems_left_out"}
             """,
             footer = "  aitta inspect store /var/lib/aitta")
-    static final class StoreCommand extends OfDirectory {
+    static final class StoreCommand extends DataDirectoryCommand {
         @Override
         boolean inspect(StoppedNode node) {
             StoreReport report = Inspection.store(node);

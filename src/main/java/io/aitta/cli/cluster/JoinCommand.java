@@ -83,9 +83,9 @@ final class JoinCommand extends CliCommand {
                 && members.stream()
                         .allMatch(node -> LOOPBACK.contains(endpoint(node).host()));
         String address = here ? endpoint(seeds.get(0)).host() : "ADDRESS";
-        var words = new ArrayList<>(List.of("aitta serve --node-id " + ShellWords.quoted(id)));
-        words.add("--data-dir " + (dataDir == null ? "DIRECTORY" : ShellWords.quoted(dataDir)));
-        words.add("--host " + (host == null ? address : ShellWords.quoted(host)));
+        var words = new ArrayList<>(List.of("aitta serve --node-id " + ShellWords.quote(id)));
+        words.add("--data-dir " + (dataDir == null ? "DIRECTORY" : ShellWords.quote(dataDir)));
+        words.add("--host " + (host == null ? address : ShellWords.quote(host)));
         if (here) {
             // All nodes are on one machine, so the usual ports are taken.
             int port = members.stream()
@@ -97,10 +97,10 @@ final class JoinCommand extends CliCommand {
                     + " --http-port " + (port + 2) + " --redis-port " + (port + 3));
         }
         if (zone != null) {
-            words.add("--zone " + ShellWords.quoted(zone));
+            words.add("--zone " + ShellWords.quote(zone));
         }
         words.add("--seeds "
-                + ShellWords.quoted(seeds.stream().map(Node::getClusterEndpoint).collect(Collectors.joining(","))));
+                + ShellWords.quote(seeds.stream().map(Node::getClusterEndpoint).collect(Collectors.joining(","))));
         return String.join(" \\\n      ", words);
     }
 

@@ -41,7 +41,7 @@ final class MetaCommand extends CommandGroup {
                         + "nodes, and replaces those that are lost. For five, use 'aitta table set-replicas _meta 5'."
             },
             footer = "  aitta meta add n4 --wait")
-    static final class AddCommand extends MoveCommands.OneMove {
+    static final class AddCommand extends MoveCommands.StartMoveCommand {
         @Parameters(paramLabel = "NODE", description = "The node.")
         private String node;
 
@@ -58,7 +58,7 @@ final class MetaCommand extends CommandGroup {
                 "This is the same as 'aitta remove-replica _meta 0 NODE'. The node stays in the cluster."
             },
             footer = "  aitta meta remove n1 --wait")
-    static final class RemoveCommand extends MoveCommands.OneMove {
+    static final class RemoveCommand extends MoveCommands.StartMoveCommand {
         @Parameters(paramLabel = "NODE", description = "The node.")
         private String node;
 

@@ -47,21 +47,21 @@ final class MigrationsCommand extends AdminCliCommand {
         if (untilDone && !follow.isGiven()) {
             throw CommandException.badInput("--until-done goes with --follow");
         }
-        String table = namedTable().orElse("");
+        String table = tableOption().orElse("");
         if (!follow.isGiven()) {
             return print(migrations(table, all), MigrationsCommand::text);
         }
         ProgressDisplay display = FollowMixin.display(this);
         var progress = new MovesProgress(display);
         Polling.poll(Optional.empty(), Polling.INTERVAL, () -> {
-            var response = migrations(table, !json() || all);
+            var response = migrations(table, !isJson() || all);
             String summary = MovesReport.summary(response);
-            if (json()) {
+            if (isJson()) {
                 display.show(format(response, MigrationsCommand::text));
             } else {
                 progress.update(summary, response.getMigrationsList());
             }
-            return untilDone && MovesReport.isQuiet(response) ? Status.done(response) : Status.pending(summary);
+            return untilDone && MovesReport.isIdle(response) ? Status.done(response) : Status.pending(summary);
         });
         return ExitStatus.DONE;
     }

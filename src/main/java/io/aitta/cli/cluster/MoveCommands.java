@@ -30,7 +30,7 @@ final class MoveCommands {
 
     /** The base of all commands that start one migration. */
     @JsonResponse(MigrateResponse.class)
-    abstract static class OneMove extends AdminCliCommand {
+    abstract static class StartMoveCommand extends AdminCliCommand {
         @Mixin
         EpochMixin epoch;
 
@@ -42,19 +42,18 @@ final class MoveCommands {
         @Override
         int execute() {
             boolean wait = waiting.isGiven();
-            epoch.expected();
             MigrateResponse response = begin();
             Migration move = response.getMigration();
             if (!wait) {
                 String what = MovesReport.partition(move) + " " + MovesReport.move(move);
-                return respond("move " + move.getId() + " begun: " + what + ", epoch " + response.getEpoch(), response);
+                return printResult("move " + move.getId() + " begun: " + what + ", epoch " + response.getEpoch(), response);
             }
             var progress = new MovesProgress(progress());
             Migration ended = Polling.await(waiting.within(), () -> poll(move, response.getEpoch(), progress));
             if (ended.getPhase() != MigrationPhase.MIGRATION_PHASE_DONE) {
                 throw CommandException.rejected(MovesReport.line(ended));
             }
-            return respond(
+            return printResult(
                     MovesReport.line(ended),
                     response.toBuilder().setMigration(ended).build());
         }
@@ -91,7 +90,7 @@ final class MoveCommands {
                             "move " + move.getId() + " has ended, but its result is no longer stored; "
                                     + "'aitta partition describe " + move.getTable() + " " + move.getPartition()
                                     + "' shows the present replicas"));
-            if (MovesReport.isOver(now)) {
+            if (MovesReport.hasEnded(now)) {
                 return Status.done(now);
             }
             progress.update("waiting for move " + move.getId(), List.of(now));
@@ -100,7 +99,7 @@ final class MoveCommands {
     }
 
     /** The base of the commands that add or remove a replica of one partition. */
-    abstract static class OneReplica extends OneMove {
+    abstract static class ChangeReplicasCommand extends StartMoveCommand {
         @Parameters(index = "0", paramLabel = "TABLE", description = "The table.")
         String table;
 
@@ -129,7 +128,7 @@ final class MoveCommands {
                 "  aitta migrate cancel 17"
             },
             subcommands = MigrateCommand.CancelCommand.class)
-    static final class MigrateCommand extends OneMove {
+    static final class MigrateCommand extends StartMoveCommand {
         // Optional for picocli, which would otherwise require them for 'migrate cancel' too.
         @Parameters(index = "0", arity = "0..1", paramLabel = "TABLE", description = "The table.")
         private String table;
@@ -183,7 +182,7 @@ final class MoveCommands {
             @Override
             int execute() {
                 var request = CancelMigrationRequest.newBuilder().setId(id);
-                return changed("move " + id + " is being cancelled", admin().cancelMigration(request.build()));
+                return printChange("move " + id + " is being cancelled", admin().cancelMigration(request.build()));
             }
         }
     }
@@ -196,7 +195,7 @@ final class MoveCommands {
                         + "made in the background."
             },
             footer = {"  aitta add-replica users 3 n4 --wait", "  aitta add-replica users 3 n5 --learner"})
-    static final class AddReplicaCommand extends OneReplica {
+    static final class AddReplicaCommand extends ChangeReplicasCommand {
         @Parameters(index = "2", paramLabel = "NODE", description = "The node that gets the replica.")
         private String node;
 
@@ -220,7 +219,7 @@ final class MoveCommands {
                         + "QUORUM_AT_RISK if the partition would depend on a node that is down."
             },
             footer = "  aitta remove-replica users 3 n4 --wait")
-    static final class RemoveReplicaCommand extends OneReplica {
+    static final class RemoveReplicaCommand extends ChangeReplicasCommand {
         @Parameters(index = "2", paramLabel = "NODE", description = "The node that loses the replica.")
         private String node;
 
@@ -236,11 +235,11 @@ final class MoveCommands {
                 "Makes the replica on a node the primary of its partition.",
                 "Requests wait for some milliseconds. From then on this replica is preferred: it becomes "
                         + "primary again after a failover. If the transfer takes longer than --timeout, the exit code "
-                        + "is 1 and the transfer goes on."
+                        + "is 1 and the transfer continues."
             },
             footer = "  aitta transfer-primary users 3 n2")
     @JsonResponse(TransferPrimaryResponse.class)
-    static final class TransferPrimaryCommand extends AdminCliCommand.OfPartition {
+    static final class TransferPrimaryCommand extends AdminCliCommand.ForPartition {
         @Parameters(
                 index = "2",
                 paramLabel = "NODE",
@@ -256,10 +255,10 @@ final class MoveCommands {
             var response = admin().transferPrimary(request.build());
             if (response.getDone()) {
                 String what = "node " + node + " is primary of " + table + "/" + partition;
-                return respond(what + ", epoch " + response.getEpoch(), response);
+                return printResult(what + ", epoch " + response.getEpoch(), response);
             }
             print(response, unused -> "");
-            throw CommandException.notFound("not done within " + Durations.shown(common().timeout())
+            throw CommandException.notFound("not done within " + Durations.format(settings().timeout())
                     + ", but the transfer continues; 'aitta partition describe " + table + " " + partition
                     + "' shows its progress");
         }

@@ -20,12 +20,12 @@ import java.util.stream.Collectors;
 /** Migrations as text tables. */
 final class MovesReport {
     private static final int BAR = 16;
-    private static final DateTimeFormatter WHEN =
+    private static final DateTimeFormatter TIME =
             DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT).withZone(ZoneOffset.UTC);
 
     private MovesReport() {}
 
-    static boolean isOver(Migration migration) {
+    static boolean hasEnded(Migration migration) {
         return switch (migration.getPhase()) {
             case MIGRATION_PHASE_DONE, MIGRATION_PHASE_CANCELLED, MIGRATION_PHASE_FAILED -> true;
             default -> false;
@@ -33,15 +33,15 @@ final class MovesReport {
     }
 
     static List<Migration> inProgress(List<Migration> migrations) {
-        return migrations.stream().filter(m -> !isOver(m)).toList();
+        return migrations.stream().filter(m -> !hasEnded(m)).toList();
     }
 
     static List<Migration> ended(List<Migration> migrations) {
-        return migrations.stream().filter(MovesReport::isOver).toList();
+        return migrations.stream().filter(MovesReport::hasEnded).toList();
     }
 
     /** Returns whether no migration is running or waiting. False if the orchestrator did not respond. */
-    static boolean isQuiet(ListMigrationsResponse response) {
+    static boolean isIdle(ListMigrationsResponse response) {
         return inProgress(response.getMigrationsList()).isEmpty() && response.hasPlanned() && response.getPlanned() == 0;
     }
 
@@ -62,7 +62,7 @@ final class MovesReport {
 
     /** Returns the table of running migrations, with their progress. */
     static String progress(List<Migration> migrations) {
-        return described()
+        return commonColumns()
                         .column("PHASE", Migration::getPhase)
                         .column("DONE", MovesReport::bar)
                         .column("LAG", Migration::getLag)
@@ -73,15 +73,15 @@ final class MovesReport {
 
     /** Returns the table of migrations that have ended. */
     static String results(List<Migration> migrations) {
-        return described()
+        return commonColumns()
                         .column("RESULT", Migration::getPhase)
-                        .column("STARTED (UTC)", migration -> when(migration.getStartedMillis()))
+                        .column("STARTED (UTC)", migration -> formatTime(migration.getStartedMillis()))
                         .column("TOOK", MovesReport::took)
                         .of(migrations)
                 + messages(migrations);
     }
 
-    private static TextTable<Migration> described() {
+    private static TextTable<Migration> commonColumns() {
         return new TextTable<Migration>()
                 .column("ID", Migration::getId)
                 .column("PARTITION", MovesReport::partition)
@@ -100,7 +100,7 @@ final class MovesReport {
     static String line(Migration migration) {
         var line = new StringBuilder("move " + migration.getId() + ": " + partition(migration) + " " + move(migration)
                 + " (" + Text.label(migration.getCause()) + ") " + Text.label(migration.getPhase()));
-        if (isOver(migration)) {
+        if (hasEnded(migration)) {
             line.append(" after ").append(took(migration));
         } else {
             line.append(", ").append(migration.getPercent()).append(" %");
@@ -140,17 +140,17 @@ final class MovesReport {
     private static String copied(Migration migration) {
         return migration.getSnapshotBytes() == 0
                 ? ""
-                : ByteSizes.about(migration.getReceivedBytes()) + " of " + ByteSizes.about(migration.getSnapshotBytes());
+                : ByteSizes.approximate(migration.getReceivedBytes()) + " of " + ByteSizes.approximate(migration.getSnapshotBytes());
     }
 
-    static String when(long millis) {
-        return WHEN.format(Instant.ofEpochMilli(millis));
+    static String formatTime(long millis) {
+        return TIME.format(Instant.ofEpochMilli(millis));
     }
 
     private static String took(Migration migration) {
         long millis = Math.max(0, migration.getEndedMillis() - migration.getStartedMillis());
         // Times of ten seconds or more are shown without milliseconds.
-        return Durations.shown(Duration.ofMillis(millis < 10_000 ? millis : millis / 1_000 * 1_000));
+        return Durations.format(Duration.ofMillis(millis < 10_000 ? millis : millis / 1_000 * 1_000));
     }
 
     /** Returns the table of planned moves; empty if there are none. */

@@ -60,14 +60,14 @@ final class NodeCommand extends CommandGroup {
         }
 
         private ListNodesResponse fetch() {
-            return MajorityReport.fetch(
+            return MajorityView.fetch(
                     this,
                     admin -> admin.listNodes(ListNodesRequest.getDefaultInstance()),
                     response -> !response.getMinorityWarning().isEmpty());
         }
 
         private static String text(ListNodesResponse response) {
-            return MajorityReport.paragraph(response.getMinorityWarning())
+            return MajorityView.paragraph(response.getMinorityWarning())
                     + TopologyReport.nodes(response.getNodesList());
         }
     }
@@ -81,7 +81,7 @@ final class NodeCommand extends CommandGroup {
             footerHeading = "\"stranded\" says why replicas of a draining node cannot move.",
             footer = "  aitta node describe n2")
     @JsonResponse(DescribeNodeResponse.class)
-    static final class DescribeCommand extends AdminCliCommand.OfNode {
+    static final class DescribeCommand extends AdminCliCommand.ForNode {
         @Override
         int execute() {
             return print(describeNode(node), this::text);
@@ -92,7 +92,7 @@ final class NodeCommand extends CommandGroup {
             List<Migration> moves = response.getMigrationsList();
             return TopologyReport.node(response.getNode())
                     + response.getStrandedList().stream().map(why -> why + "\n").collect(Collectors.joining())
-                    + (partitions.isEmpty() ? "" : "\n" + TopologyReport.held(node, partitions))
+                    + (partitions.isEmpty() ? "" : "\n" + TopologyReport.replicasOn(node, partitions))
                     + (moves.isEmpty() ? "" : "\n" + MovesReport.progress(moves));
         }
     }
@@ -105,11 +105,11 @@ final class NodeCommand extends CommandGroup {
             },
             footer = "  aitta node undrain n2")
     @JsonResponse(ChangeResponse.class)
-    static final class UndrainCommand extends AdminCliCommand.OfNode {
+    static final class UndrainCommand extends AdminCliCommand.ForNode {
         @Override
         int execute() {
             var request = UndrainNodeRequest.newBuilder().setNode(node);
-            return changed("node " + node + " can have replicas again", admin().undrainNode(request.build()));
+            return printChange("node " + node + " can have replicas again", admin().undrainNode(request.build()));
         }
     }
 
@@ -123,7 +123,7 @@ final class NodeCommand extends CommandGroup {
             },
             footer = {"  aitta node set-weight n2 2", "  aitta node set-weight n3 0"})
     @JsonResponse(ChangeResponse.class)
-    static final class SetWeightCommand extends AdminCliCommand.OfNode {
+    static final class SetWeightCommand extends AdminCliCommand.ForNode {
         @Parameters(index = "1", paramLabel = "WEIGHT", description = "0 to 10000.")
         private int weight;
 
@@ -131,7 +131,7 @@ final class NodeCommand extends CommandGroup {
         int execute() {
             Numbers.checkWithin("WEIGHT", weight, 0, 10_000);
             var request = SetNodeWeightRequest.newBuilder().setNode(node).setWeight(weight);
-            return changed("node " + node + " has weight " + weight, admin().setNodeWeight(request.build()));
+            return printChange("node " + node + " has weight " + weight, admin().setNodeWeight(request.build()));
         }
     }
 
@@ -145,14 +145,14 @@ final class NodeCommand extends CommandGroup {
             },
             footer = "  aitta node set-zone n2 west")
     @JsonResponse(ChangeResponse.class)
-    static final class SetZoneCommand extends AdminCliCommand.OfNode {
+    static final class SetZoneCommand extends AdminCliCommand.ForNode {
         @Parameters(index = "1", paramLabel = "ZONE", description = "1 to 64 letters, digits, '-', '_' and '.'.")
         private String zone;
 
         @Override
         int execute() {
             var request = SetNodeZoneRequest.newBuilder().setNode(node).setZone(zone);
-            return changed("node " + node + " is in zone " + zone, admin().setNodeZone(request.build()));
+            return printChange("node " + node + " is in zone " + zone, admin().setNodeZone(request.build()));
         }
     }
 }

@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
             "  aitta node remove n2 --force --yes"
         })
 @JsonResponse(RemoveNodeResponse.class)
-final class NodeRemoveCommand extends AdminCliCommand.OfNode {
+final class NodeRemoveCommand extends AdminCliCommand.ForNode {
     private static final int MAX_NAMED = 20;
 
     @Option(names = "--drain", description = "Drain the node first, and wait until it is empty.")
@@ -70,15 +70,15 @@ final class NodeRemoveCommand extends AdminCliCommand.OfNode {
         if (dryRun) {
             var plan = remove(true);
             String outcome = force ? " would be declared lost" : " can be removed";
-            return respond("node " + node + outcome + consequences(plan), plan);
+            return printResult("node " + node + outcome + consequences(plan), plan);
         }
         if (force && !yes) {
-            complain("node " + node + " would be declared lost for good" + consequences(remove(true)));
+            warn("node " + node + " would be declared lost for good" + consequences(remove(true)));
             confirm("This cannot be undone.", node, "--yes");
         }
         var response = remove(false);
         String outcome = force ? " is declared lost" : " is removed";
-        return respond("node " + node + outcome + ", epoch " + response.getEpoch() + consequences(response), response);
+        return printResult("node " + node + outcome + ", epoch " + response.getEpoch() + consequences(response), response);
     }
 
     private RemoveNodeResponse remove(boolean onlyPlan) {

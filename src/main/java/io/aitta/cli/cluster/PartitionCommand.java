@@ -61,7 +61,7 @@ final class PartitionCommand extends CommandGroup {
 
         @Override
         int execute() {
-            Optional<String> option = namedTable();
+            Optional<String> option = tableOption();
             if (name != null && option.filter(table -> !table.equals(name)).isPresent()) {
                 throw CommandException.badInput("give the table once, either as " + Text.quote(name)
                         + " or as --table " + Text.quote(option.get()));
@@ -88,7 +88,7 @@ final class PartitionCommand extends CommandGroup {
                 "  aitta -o json partition describe users 3 | jq -r .partition.state"
             })
     @JsonResponse(DescribePartitionResponse.class)
-    static final class DescribeCommand extends AdminCliCommand.OfPartition {
+    static final class DescribeCommand extends AdminCliCommand.ForPartition {
         @Override
         int execute() {
             return print(describePartition(table, partition), PartitionCommand::text);
@@ -119,7 +119,7 @@ final class PartitionCommand extends CommandGroup {
                 "  aitta partition recover users 3 --unsafe --survivor n2 --yes-i-accept-loss"
             })
     @JsonResponse(ChangeResponse.class)
-    static final class RecoverCommand extends AdminCliCommand.OfPartition {
+    static final class RecoverCommand extends AdminCliCommand.ForPartition {
         @Option(names = "--unsafe", description = "Required, because data can be lost.")
         private boolean unsafe;
 
@@ -154,8 +154,8 @@ final class PartitionCommand extends CommandGroup {
                     .setPartition(Numbers.partition(partition))
                     .addAllSurvivors(survivors)
                     .setAcceptLoss(true);
-            return changed(
-                    "partition " + name + " goes on with the survivors", admin().recoverPartition(request.build()));
+            return printChange(
+                    "partition " + name + " continues with the survivors", admin().recoverPartition(request.build()));
         }
     }
 }

@@ -41,7 +41,7 @@ final class RebalanceCommand extends AdminCliCommand {
         if (dryRun && wait) {
             throw CommandException.badInput("give either --dry-run or --wait: there is nothing to wait for");
         }
-        String table = namedTable().orElse("");
+        String table = tableOption().orElse("");
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(dryRun);
         epoch.expected().ifPresent(request::setExpectedEpoch);
         RebalanceResponse plan = admin().rebalance(request.build());
@@ -66,7 +66,7 @@ final class RebalanceCommand extends AdminCliCommand {
     private Status<RebalanceResponse> poll(RebalanceResponse started, String table, MovesProgress progress) {
         var moves = migrations(table, true);
         progress.update(MovesReport.summary(moves), moves.getMigrationsList());
-        if (moves.getEpoch() < started.getEpoch() || !MovesReport.isQuiet(moves)) {
+        if (moves.getEpoch() < started.getEpoch() || !MovesReport.isIdle(moves)) {
             return Status.pending(MovesReport.summary(moves));
         }
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(true);
@@ -88,7 +88,7 @@ final class RebalanceCommand extends AdminCliCommand {
         @Override
         int execute() {
             var request = PauseBalancingRequest.newBuilder().setPaused(true);
-            return changed("balancing is paused", admin().pauseBalancing(request.build()));
+            return printChange("balancing is paused", admin().pauseBalancing(request.build()));
         }
     }
 
@@ -101,7 +101,7 @@ final class RebalanceCommand extends AdminCliCommand {
         @Override
         int execute() {
             var request = PauseBalancingRequest.newBuilder().setPaused(false);
-            return changed("balancing is resumed", admin().pauseBalancing(request.build()));
+            return printChange("balancing is resumed", admin().pauseBalancing(request.build()));
         }
     }
 }

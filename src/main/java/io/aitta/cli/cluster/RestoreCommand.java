@@ -74,7 +74,7 @@ final class RestoreCommand extends AdminCliCommand {
 
     @Override
     int execute() {
-        if (as != null && namedTable().isEmpty()) {
+        if (as != null && tableOption().isEmpty()) {
             throw CommandException.badInput("--as goes with --table: name the table that gets the new name");
         }
         if (partitions != null) {
@@ -82,7 +82,7 @@ final class RestoreCommand extends AdminCliCommand {
         }
         boolean isNumber = until != null && until.matches("\\d{1,6}");
         var options = new Restore.Options(
-                namedTable(),
+                tableOption(),
                 Optional.ofNullable(as),
                 isNumber ? OptionalInt.of(Integer.parseInt(until)) : OptionalInt.empty(),
                 until == null || isNumber ? OptionalLong.empty() : OptionalLong.of(millis(until)),
@@ -90,7 +90,7 @@ final class RestoreCommand extends AdminCliCommand {
                 overwrite);
         var restore = new Restore(
                 new BackupDirectory(directory),
-                new RestoreTarget.ClientTarget(client(), common().timeout()),
+                new RestoreTarget.ClientTarget(client(), settings().timeout()),
                 options,
                 now -> progress.update(now.rows(), now.bytes(), now.partitionsDone(), now.partitions()));
         progress.start();
@@ -116,15 +116,15 @@ final class RestoreCommand extends AdminCliCommand {
     private int report(Restore.Result result, Duration took) {
         for (var table : result.tables()) {
             if (table.replicas() < table.replicasBefore()) {
-                complain("table " + Text.quote(table.as()) + " has " + table.replicas() + " replicas here, it had "
+                warn("table " + Text.quote(table.as()) + " has " + table.replicas() + " replicas here, it had "
                         + table.replicasBefore() + "; 'aitta table set-replicas' changes that");
             }
         }
-        return respond(
-                "restored " + result.rows() + " keys, " + ByteSizes.about(result.bytes()) + ", of "
+        return printResult(
+                "restored " + result.rows() + " keys, " + ByteSizes.approximate(result.bytes()) + ", of "
                         + Text.count(result.tables().size(), "table") + " from backup " + result.number()
                         + (result.expired() > 0 ? ", left out " + result.expired() + " expired" : "") + ", in "
-                        + Durations.shown(took),
+                        + Durations.format(took),
                 () -> Json.of(result).put("millis", took.toMillis()));
     }
 }

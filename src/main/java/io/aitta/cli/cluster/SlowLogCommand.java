@@ -44,14 +44,14 @@ final class SlowLogCommand extends AdminCliCommand {
     int execute() {
         Numbers.checkWithin("--limit", limit, 1, 1_000);
         var request = GetSlowLogRequest.newBuilder()
-                .setTable(namedTable().orElse(""))
+                .setTable(tableOption().orElse(""))
                 .setNode(node == null ? "" : node)
                 .setLimit(limit);
         var slow = admin().getSlowLog(request.build());
         String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
         print(slow, unused -> slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()));
-        if (!json() && slow.getSilentNodesCount() > 0) {
-            complain("no response from " + String.join(", ", slow.getSilentNodesList()));
+        if (!isJson() && slow.getSilentNodesCount() > 0) {
+            warn("no response from " + String.join(", ", slow.getSilentNodesList()));
         }
         return ExitStatus.DONE;
     }

@@ -80,14 +80,14 @@ final class TableCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            var request = creation(name, partitions, replicas).setOptions(options.options());
+            var request = createRequest(name, partitions, replicas).setOptions(options.options());
             var response = admin().createTable(request.build());
-            respond(
+            printResult(
                     "table " + name + " created: " + response.getTable().getPartitions() + " partitions, "
                             + response.getTable().getReplicas() + " replicas, epoch " + response.getEpoch(),
                     response);
             if (response.getPartitionsNotReady() > 0) {
-                complain("the table is created, but " + response.getPartitionsNotReady()
+                warn("the table is created, but " + response.getPartitionsNotReady()
                         + " of its partitions have no primary yet; 'aitta partition list " + name
                         + "' shows when they have one");
             }
@@ -96,7 +96,7 @@ final class TableCommand extends CommandGroup {
     }
 
     /** Makes the request for a new table. Null stands for the cluster's default. */
-    static CreateTableRequest.Builder creation(String name, Integer partitions, Integer replicas) {
+    static CreateTableRequest.Builder createRequest(String name, Integer partitions, Integer replicas) {
         var request = CreateTableRequest.newBuilder().setName(name);
         if (partitions != null) {
             Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
@@ -122,7 +122,7 @@ final class TableCommand extends CommandGroup {
                 "  aitta table alter events --default-ttl never --default-consistency session"
             })
     @JsonResponse(AlterTableResponse.class)
-    static final class AlterCommand extends AdminCliCommand.OfTable {
+    static final class AlterCommand extends AdminCliCommand.ForTable {
         @Mixin
         private TableOptionsMixin options;
 
@@ -134,7 +134,7 @@ final class TableCommand extends CommandGroup {
             }
             var request = AlterTableRequest.newBuilder().setName(table).setOptions(options.options());
             var response = admin().alterTable(request.build());
-            return respond("table " + table + " altered, epoch " + response.getEpoch(), response);
+            return printResult("table " + table + " altered, epoch " + response.getEpoch(), response);
         }
     }
 
@@ -166,7 +166,7 @@ final class TableCommand extends CommandGroup {
             description = "Prints a table, and the nodes and roles of its replicas.",
             footer = "  aitta table describe default")
     @JsonResponse(DescribeTableResponse.class)
-    static final class DescribeCommand extends AdminCliCommand.OfTable {
+    static final class DescribeCommand extends AdminCliCommand.ForTable {
         @Override
         int execute() {
             return print(
@@ -181,7 +181,7 @@ final class TableCommand extends CommandGroup {
             description = "Removes a table with all of its data. This cannot be undone.",
             footer = "  aitta table drop events --yes")
     @JsonResponse(DropTableResponse.class)
-    static final class DropCommand extends AdminCliCommand.OfTable {
+    static final class DropCommand extends AdminCliCommand.ForTable {
         @Option(names = "--yes", description = "Required, because the data is lost.")
         private boolean yes;
 
@@ -193,7 +193,7 @@ final class TableCommand extends CommandGroup {
             }
             var response = admin().dropTable(
                             DropTableRequest.newBuilder().setName(table).build());
-            return respond("table " + table + " dropped, epoch " + response.getEpoch(), response);
+            return printResult("table " + table + " dropped, epoch " + response.getEpoch(), response);
         }
     }
 
@@ -207,7 +207,7 @@ final class TableCommand extends CommandGroup {
             },
             footer = {"  aitta table set-replicas users 5", "  aitta table set-replicas users 3 && aitta wait-healthy"})
     @JsonResponse(ChangeResponse.class)
-    static final class SetReplicasCommand extends AdminCliCommand.OfTable {
+    static final class SetReplicasCommand extends AdminCliCommand.ForTable {
         @Parameters(index = "1", paramLabel = "R", description = "1 to 7.")
         private int replicas;
 
@@ -215,7 +215,7 @@ final class TableCommand extends CommandGroup {
         int execute() {
             Numbers.checkWithin("R", replicas, 1, Numbers.MAX_REPLICAS);
             var request = SetTableReplicasRequest.newBuilder().setTable(table).setReplicas(replicas);
-            return changed(
+            return printChange(
                     "table " + table + " will have " + replicas + " replicas",
                     admin().setTableReplicas(request.build()));
         }
@@ -233,7 +233,7 @@ final class TableCommand extends CommandGroup {
                 "  aitta table set-learners users west 0          none there any more"
             })
     @JsonResponse(ChangeResponse.class)
-    static final class SetLearnersCommand extends AdminCliCommand.OfTable {
+    static final class SetLearnersCommand extends AdminCliCommand.ForTable {
         @Parameters(index = "1", paramLabel = "ZONE", description = "The zone, as 'aitta node list' prints it.")
         private String zone;
 
@@ -247,7 +247,7 @@ final class TableCommand extends CommandGroup {
                     .setTable(table)
                     .setZone(zone)
                     .setCount(count);
-            return changed(
+            return printChange(
                     "table " + table + " will have " + count + " learners in zone " + zone,
                     admin().setTableLearners(request.build()));
         }
@@ -291,7 +291,7 @@ final class TableCommand extends CommandGroup {
                 options.setDefaultTimeToLiveMillis(
                         timeToLive.equals("never")
                                 ? 0
-                                : Durations.aboveZero(timeToLive).toMillis());
+                                : Durations.parsePositive(timeToLive).toMillis());
             }
             if (consistency != null) {
                 options.setDefaultReadConsistency(

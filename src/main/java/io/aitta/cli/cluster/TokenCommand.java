@@ -3,6 +3,7 @@ package io.aitta.cli.cluster;
 import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.CommandGroup;
+import io.aitta.cli.command.ConnectionSecurity;
 import io.aitta.cli.command.ValueFiles;
 import io.aitta.cli.text.Json;
 import io.aitta.node.security.Grant;
@@ -63,7 +64,7 @@ final class TokenCommand extends CommandGroup {
             } catch (IllegalArgumentException wrong) {
                 throw CommandException.badInput(wrong.getMessage());
             }
-            return respond(
+            return printResult(
                     "token: " + token + "\nline:  " + line,
                     () -> Json.object().put("token", token).put("line", line));
         }
@@ -82,11 +83,11 @@ final class TokenCommand extends CommandGroup {
         public Integer call() {
             String token =
                     ValueFiles.read(stdin(), "standard input").toStringUtf8().strip();
-            if (token.isEmpty() || !token.chars().allMatch(c -> c > ' ' && c < 127)) {
+            if (!ConnectionSecurity.isToken(token)) {
                 throw CommandException.badInput("standard input must be one token and nothing else");
             }
             String hash = Tokens.hashed(token);
-            return respond(hash, () -> Json.object().put("hash", hash));
+            return printResult(hash, () -> Json.object().put("hash", hash));
         }
     }
 }

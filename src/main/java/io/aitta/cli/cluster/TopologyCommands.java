@@ -83,7 +83,7 @@ final class TopologyCommands {
             var text = new StringBuilder("from epoch " + from + " to " + changes.getEpoch() + "\n");
             for (TopologyHistory one : diff.getHistoryList()) {
                 text.append("\nepoch ").append(one.getEpoch()).append("  ");
-                text.append(MovesReport.when(one.getWallTimeMillis())).append(" UTC\n");
+                text.append(MovesReport.formatTime(one.getWallTimeMillis())).append(" UTC\n");
                 one.getChangesList()
                         .forEach(change -> text.append("  ").append(change).append('\n'));
             }

@@ -92,11 +92,11 @@ final class TopologyReport {
 
     private static String timeToLive(TableOptions options) {
         long millis = options.getDefaultTimeToLiveMillis();
-        return millis == 0 ? "never" : Durations.shown(Duration.ofMillis(millis));
+        return millis == 0 ? "never" : Durations.format(Duration.ofMillis(millis));
     }
 
     private static String maxValue(TableOptions options) {
-        return options.getMaxValueBytes() == 0 ? "" : ByteSizes.shown(options.getMaxValueBytes());
+        return options.getMaxValueBytes() == 0 ? "" : ByteSizes.exact(options.getMaxValueBytes());
     }
 
     /** Returns the learners of each zone, such as {@code west:2}. */
@@ -145,7 +145,7 @@ final class TopologyReport {
 
     // ---- the current state
 
-    private record Held(Partition partition, Replica replica) {}
+    private record Placement(Partition partition, Replica replica) {}
 
     static String livePartitions(List<Partition> partitions) {
         return new TextTable<Partition>()
@@ -213,19 +213,19 @@ final class TopologyReport {
     }
 
     /** Returns the table of one node's replicas. */
-    static String held(String node, List<Partition> partitions) {
-        return new TextTable<Held>()
-                .column("TABLE", held -> held.partition.getTable())
-                .column("PARTITION", held -> held.partition.getPartition())
-                .column("ROLE", held -> held.replica.getRole())
-                .column("STATE", held -> state(held.replica.getState()))
-                .column("LOG INDEX", held -> held.replica.getState().getLogIndex())
-                .column("LAG", held -> held.replica.getState().getLag())
-                .column("MOVE", held -> move(held.partition))
+    static String replicasOn(String node, List<Partition> partitions) {
+        return new TextTable<Placement>()
+                .column("TABLE", row -> row.partition.getTable())
+                .column("PARTITION", row -> row.partition.getPartition())
+                .column("ROLE", row -> row.replica.getRole())
+                .column("STATE", row -> state(row.replica.getState()))
+                .column("LOG INDEX", row -> row.replica.getState().getLogIndex())
+                .column("LAG", row -> row.replica.getState().getLag())
+                .column("MOVE", row -> move(row.partition))
                 .of(partitions.stream()
                         .flatMap(partition ->
-                                partition.getReplicasList().stream().map(replica -> new Held(partition, replica)))
-                        .filter(held -> held.replica.getNode().equals(node))
+                                partition.getReplicasList().stream().map(replica -> new Placement(partition, replica)))
+                        .filter(row -> row.replica.getNode().equals(node))
                         .toList());
     }
 
@@ -250,9 +250,9 @@ final class TopologyReport {
     private static String load(NodeLoad load) {
         String rates = String.format(
                 Locale.ROOT, "%,.0f writes/s, %,.0f reads/s", load.getWritesPerSecond(), load.getReadsPerSecond());
-        String sizes = ByteSizes.about(load.getStoreBytes()) + " store, " + ByteSizes.about(load.getJournalBytes())
+        String sizes = ByteSizes.approximate(load.getStoreBytes()) + " store, " + ByteSizes.approximate(load.getJournalBytes())
                 + " binlogs";
-        return line("load", rates) + line("on disk", sizes) + line("up for", Durations.upFor(load.getUptimeMillis()));
+        return line("load", rates) + line("on disk", sizes) + line("up for", Durations.formatUptime(load.getUptimeMillis()));
     }
 
     private static String line(String name, String value) {

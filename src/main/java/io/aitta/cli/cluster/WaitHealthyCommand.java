@@ -42,7 +42,7 @@ import picocli.CommandLine.Command;
                     + "replica is moving. No node may have a fault, such as a slow disk. A cluster of one node needs only "
                     + "one replica of each partition.",
             "--timeout is the longest time to wait (here the default is 5m). The exit code is 0 if the "
-                    + "cluster is healthy by then, and 1 if not. The command goes on while the cluster cannot be "
+                    + "cluster is healthy by then, and 1 if not. The command keeps trying while the cluster cannot be "
                     + "reached, and prints on stderr what is missing."
         },
         footerHeading =
@@ -56,7 +56,7 @@ import picocli.CommandLine.Command;
             "  aitta -o json wait-healthy --timeout 1s | jq -r '.problems[]'"
         })
 final class WaitHealthyCommand extends CliCommand {
-    private static final int MAX_TOLD = 3;
+    private static final int MAX_LISTED = 3;
 
     /** The lag, in log entries, up to which a replica counts as up to date. Under load there always is some lag. */
     private static final long MAX_LAG = 1_000;
@@ -75,7 +75,7 @@ final class WaitHealthyCommand extends CliCommand {
 
     @Override
     public Integer call() {
-        Duration within = namedTimeout().orElse(DEFAULT_LIMIT);
+        Duration within = timeoutOption().orElse(DEFAULT_LIMIT);
         long beginNanos = System.nanoTime();
         var result = Polling.poll(
                 Optional.of(within), Polling.INTERVAL, () -> poll(() -> callTimeout(within, beginNanos)));
@@ -92,7 +92,7 @@ final class WaitHealthyCommand extends CliCommand {
         if (result.interrupted()) {
             return ExitStatus.INTERRUPTED;
         }
-        throw CommandException.notFound("not healthy within " + Durations.shown(within) + ": " + pending);
+        throw CommandException.notFound("not healthy within " + Durations.format(within) + ": " + pending);
     }
 
     /** The client's default deadline, but no longer than what is left of the whole wait. */
@@ -106,7 +106,7 @@ final class WaitHealthyCommand extends CliCommand {
             return Status.pending(found);
         }
         try {
-            last = MajorityReport.fetch(this, timeout, WaitHealthyCommand::check, Report::isFromMinority);
+            last = MajorityView.fetch(this, timeout, WaitHealthyCommand::check, Report::isFromMinority);
         } catch (AittaException e) {
             if (e instanceof OutcomeUnknown && !Thread.currentThread().isInterrupted()
                     || e.reason().equals("DEADLINE_EXCEEDED")) {
@@ -119,8 +119,8 @@ final class WaitHealthyCommand extends CliCommand {
             return Status.done(last);
         }
         String summary = summary(last.problems());
-        if (!summary.equals(found) && !json()) {
-            complain("waiting: " + summary);
+        if (!summary.equals(found) && !isJson()) {
+            warn("waiting: " + summary);
         }
         found = summary;
         return Status.pending(summary);
@@ -145,8 +145,8 @@ final class WaitHealthyCommand extends CliCommand {
     }
 
     static String summary(List<String> problems) {
-        return String.join("; ", problems.subList(0, Math.min(MAX_TOLD, problems.size())))
-                + (problems.size() > MAX_TOLD ? "; and " + (problems.size() - MAX_TOLD) + " more" : "");
+        return String.join("; ", problems.subList(0, Math.min(MAX_LISTED, problems.size())))
+                + (problems.size() > MAX_LISTED ? "; and " + (problems.size() - MAX_LISTED) + " more" : "");
     }
 
     /** Returns the problems: a sentence for each node with a fault, for each partition, and for running migrations. */
@@ -159,21 +159,21 @@ final class WaitHealthyCommand extends CliCommand {
                 == 1;
         partitions.forEach(partition -> problem(partition, isSingleNode ? 1 : partition.getReplicasWanted())
                 .ifPresent(what -> problems.add(partition.getTable() + "/" + partition.getPartition() + " " + what)));
-        if (!MovesReport.isQuiet(moves)) {
+        if (!MovesReport.isIdle(moves)) {
             problems.add(MovesReport.summary(moves));
         }
         return problems;
     }
 
     private static Optional<String> problem(Partition partition, int votersWanted) {
-        long primaries = with(partition, Role.ROLE_PRIMARY);
+        long primaries = count(partition, Role.ROLE_PRIMARY);
         if (partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY || primaries == 0) {
             return Optional.of("has no primary");
         }
         if (partition.getState() != PartitionState.PARTITION_STATE_ACTIVE) {
             return Optional.of("is in state " + Text.label(partition.getState()));
         }
-        long voters = primaries + with(partition, Role.ROLE_SECONDARY);
+        long voters = primaries + count(partition, Role.ROLE_SECONDARY);
         if (voters < votersWanted) {
             return Optional.of("has " + voters + " of " + votersWanted + " voters");
         }
@@ -193,7 +193,7 @@ final class WaitHealthyCommand extends CliCommand {
                 : Optional.empty();
     }
 
-    private static long with(Partition partition, Role role) {
+    private static long count(Partition partition, Role role) {
         return partition.getReplicasList().stream()
                 .filter(replica -> replica.getRole() == role)
                 .count();

@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import picocli.CommandLine.Model.CommandSpec;
@@ -28,12 +27,12 @@ public abstract class CliCommand implements Callable<Integer> {
     public CommandSpec spec;
 
     private IoStreams io;
-    private Defaults defaults;
+    private CliSettings defaults;
     private Clients clients;
     private boolean prompt;
     private ProgressDisplay progress;
 
-    public final void attach(IoStreams io, Defaults defaults, Clients clients, boolean prompt) {
+    public final void attach(IoStreams io, CliSettings defaults, Clients clients, boolean prompt) {
         this.io = io;
         this.defaults = defaults;
         this.clients = clients;
@@ -41,36 +40,31 @@ public abstract class CliCommand implements Callable<Integer> {
         this.progress = new ProgressDisplay(io.err(), io.terminal());
     }
 
-    public final boolean json() {
-        return common().output() == Output.JSON;
+    public final boolean isJson() {
+        return settings().output() == Output.JSON;
     }
 
     public final AittaTable table() {
-        return client().table(common().table()).withDeadline(common().timeout());
+        return client().table(settings().table()).withDeadline(settings().timeout());
     }
 
     public final AdminGrpc.AdminBlockingStub admin() {
-        return admin(common().timeout());
-    }
-
-    /** @param deadline the time limit of the next call, which begins now */
-    public final AdminGrpc.AdminBlockingStub admin(Duration deadline) {
-        return client().admin().withDeadlineAfter(deadline.toNanos(), TimeUnit.NANOSECONDS);
+        return Clients.admin(client(), settings().timeout());
     }
 
     /** Returns the --timeout of this command line; empty if it has none. */
-    public final Optional<Duration> namedTimeout() {
-        return globalOptions().namedTimeout();
+    public final Optional<Duration> timeoutOption() {
+        return globalOptions().timeoutOption();
     }
 
     /** Returns the --table of this command line; empty if it has none. The prompt's table does not count. */
-    public final Optional<String> namedTable() {
-        return globalOptions().namedTable();
+    public final Optional<String> tableOption() {
+        return globalOptions().tableOption();
     }
 
     /** Returns the defaults with the options of this command line. */
-    public final Defaults common() {
-        return globalOptions().over(defaults);
+    public final CliSettings settings() {
+        return globalOptions().applyTo(defaults);
     }
 
     private GlobalOptions globalOptions() {
@@ -95,16 +89,16 @@ public abstract class CliCommand implements Callable<Integer> {
     }
 
     /** Prints a result as one line of text or as JSON. Returns the exit status of success. */
-    public final int respond(String text, Supplier<ObjectNode> json) {
+    public final int printResult(String text, Supplier<ObjectNode> json) {
         return print(() -> text + "\n", json);
     }
 
     /** Prints a response of the cluster as one line of text or as JSON. Returns the exit status of success. */
-    public final int respond(String text, Message response) {
+    public final int printResult(String text, Message response) {
         return print(response, unused -> text + "\n");
     }
 
-    /** Like {@link #respond(String, Message)}, for text with its own newlines. */
+    /** Like {@link #printResult(String, Message)}, for text with its own newlines. */
     public final <R extends Message> int print(R response, Function<R, String> text) {
         printText(format(response, text));
         return ExitStatus.DONE;
@@ -112,22 +106,22 @@ public abstract class CliCommand implements Callable<Integer> {
 
     /** Returns a response of the cluster in the output format of this command line, with a newline at its end. */
     public final <R extends Message> String format(R response, Function<R, String> text) {
-        return json() ? Json.print(response) + "\n" : text.apply(response);
+        return isJson() ? Json.print(response) + "\n" : text.apply(response);
     }
 
     /**
-     * Like {@link #respond(String, Supplier)}, for text with its own newlines. Creates only the form that it prints.
+     * Like {@link #printResult(String, Supplier)}, for text with its own newlines. Creates only the form that it prints.
      */
     public final int print(Supplier<String> text, Supplier<ObjectNode> json) {
-        printText(json() ? json.get() + "\n" : text.get());
+        printText(isJson() ? json.get() + "\n" : text.get());
         return ExitStatus.DONE;
     }
 
-    /** Prints one line. Newlines in bytes are escaped; see {@link Values#onOneLine}. */
+    /** Prints one line. Newlines in bytes are escaped; see {@link Values#escape}. */
     public final void printLine(Object... parts) {
         for (Object part : parts) {
             if (part instanceof ByteString bytes) {
-                printBytes(Values.onOneLine(bytes));
+                printBytes(Values.escape(bytes));
             } else {
                 printText((String) part);
             }
@@ -155,22 +149,22 @@ public abstract class CliCommand implements Callable<Integer> {
     }
 
     /** Prints a warning or an error on stderr, in one line. The command continues. */
-    public final void complain(String sentence) {
+    public final void warn(String sentence) {
         progress.println(spec.qualifiedName() + ": " + sentence);
     }
 
-    /** Like {@link #complain(String)}. Returns the exit status for the failure. */
-    public final int complain(String about, AittaException failure) {
-        complain(about + ": " + CommandException.describe(failure));
+    /** Like {@link #warn(String)}. Returns the exit status for the failure. */
+    public final int warn(String about, AittaException failure) {
+        warn(about + ": " + CommandException.describe(failure));
         return ExitStatus.of(failure);
     }
 
     /** Returns a client that starts from this node alone, and so uses only the nodes that this one reaches. */
     public final AittaClient client(Endpoint node) {
-        return clients.of(List.of(node), common().login());
+        return clients.of(List.of(node), settings().security());
     }
 
     public final AittaClient client() {
-        return clients.of(common().parsedEndpoints(), common().login());
+        return clients.of(settings().parsedEndpoints(), settings().security());
     }
 }

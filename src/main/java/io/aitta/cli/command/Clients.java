@@ -2,22 +2,30 @@ package io.aitta.cli.command;
 
 import io.aitta.client.AittaClient;
 import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.AdminGrpc.AdminBlockingStub;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 
-/** Keeps one client for each list of endpoints and login, so that a prompt connects only once. Not thread-safe. */
+/** Keeps one client for each list of endpoints and security settings, so that a prompt connects only once. Not thread-safe. */
 public final class Clients implements AutoCloseable {
-    private record Key(List<Endpoint> endpoints, ConnectionSecurity login) {}
+    private record Key(List<Endpoint> endpoints, ConnectionSecurity security) {}
 
     private final Map<Key, AittaClient> clients = new HashMap<>();
 
-    public AittaClient of(List<Endpoint> endpoints, ConnectionSecurity login) {
-        return clients.computeIfAbsent(new Key(endpoints, login), key -> {
+    public AittaClient of(List<Endpoint> endpoints, ConnectionSecurity security) {
+        return clients.computeIfAbsent(new Key(endpoints, security), key -> {
             var builder = AittaClient.builder().endpoints(endpoints);
-            login.applyTo(builder);
+            security.applyTo(builder);
             return builder.build();
         });
+    }
+
+    /** @param timeout the time limit of the next call, which begins now */
+    public static AdminBlockingStub admin(AittaClient client, Duration timeout) {
+        return client.admin().withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
     }
 
     @Override

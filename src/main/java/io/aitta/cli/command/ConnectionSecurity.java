@@ -40,19 +40,22 @@ public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
         }
     }
 
+    /** Returns whether the text is one word of printable ASCII, as an HTTP header needs. */
+    public static boolean isToken(String text) {
+        return !text.isEmpty() && text.chars().allMatch(c -> c > ' ' && c < 127);
+    }
+
     private String token() {
         try (var file = Files.newInputStream(Path.of(tokenFile))) {
             String token = new String(file.readNBytes(2 * MAX_CHARACTERS), StandardCharsets.UTF_8).strip();
-            if (token.isEmpty()
-                    || token.length() > MAX_CHARACTERS
-                    || !token.chars().allMatch(c -> c > ' ' && c < 127)) {
+            if (token.length() > MAX_CHARACTERS || !isToken(token)) {
                 throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
                         + " must hold one token and nothing else");
             }
             return token;
         } catch (IOException e) {
             throw CommandException.badInput("--token-file (or AITTA_TOKEN_FILE): " + Text.quote(tokenFile)
-                    + " cannot be read: " + ValueFiles.why(e));
+                    + " cannot be read: " + ValueFiles.describe(e));
         }
     }
 }

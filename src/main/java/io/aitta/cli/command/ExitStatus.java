@@ -16,7 +16,7 @@ public final class ExitStatus {
     public static final int INTERRUPTED = 130;
 
     /** Stopped because the program that reads the output has exited. Shells use the same number. */
-    public static final int READER_GONE = 141;
+    public static final int BROKEN_PIPE = 141;
 
     private ExitStatus() {}
 

@@ -37,6 +37,6 @@ public final class FollowMixin {
 
     /** Returns a display on stdout. JSON is never redrawn, because programs read it line by line. */
     public static ProgressDisplay display(CliCommand command) {
-        return new ProgressDisplay(command.io().out(), command.io().terminal() && !command.json());
+        return new ProgressDisplay(command.io().out(), command.io().terminal() && !command.isJson());
     }
 }

@@ -74,25 +74,25 @@ public abstract class GlobalOptions extends CommandGroup {
     private boolean version;
 
     /** Returns {@code defaults} with the options of this command line. */
-    public Defaults over(Defaults defaults) {
-        return new Defaults(
+    public CliSettings applyTo(CliSettings defaults) {
+        return new CliSettings(
                 Optional.ofNullable(endpoints).orElse(defaults.endpoints()),
                 new ConnectionSecurity(
-                        tls || defaults.login().tls(),
-                        Optional.ofNullable(ca).orElse(defaults.login().ca()),
-                        Optional.ofNullable(tokenFile).orElse(defaults.login().tokenFile())),
+                        tls || defaults.security().tls(),
+                        Optional.ofNullable(ca).orElse(defaults.security().ca()),
+                        Optional.ofNullable(tokenFile).orElse(defaults.security().tokenFile())),
                 Optional.ofNullable(table).orElse(defaults.table()),
                 Optional.ofNullable(output).orElse(defaults.output()),
                 Optional.ofNullable(timeout).orElse(defaults.timeout()));
     }
 
     /** Returns the value of --table; empty if it was not given. */
-    public Optional<String> namedTable() {
+    public Optional<String> tableOption() {
         return Optional.ofNullable(table);
     }
 
     /** Returns the value of --timeout; empty if it was not given. */
-    public Optional<Duration> namedTimeout() {
+    public Optional<Duration> timeoutOption() {
         return Optional.ofNullable(timeout);
     }
 }

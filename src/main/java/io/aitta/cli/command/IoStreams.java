@@ -26,7 +26,7 @@ public record IoStreams(
     }
 
     public static IoStreams ofProcess() {
-        var out = responsesTo(new FileOutputStream(FileDescriptor.out));
+        var out = resultsTo(new FileOutputStream(FileDescriptor.out));
         var err = new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
         return new IoStreams(System.in, out, err, System.getenv(), System.console() != null);
     }
@@ -37,7 +37,7 @@ public record IoStreams(
      *
      * @return a stream that throws {@link ResultStream.Failure} once {@code stream} cannot be written
      */
-    public static PrintStream responsesTo(OutputStream stream) {
+    public static PrintStream resultsTo(OutputStream stream) {
         return new PrintStream(new BufferedOutputStream(new ResultStream(stream)), false, StandardCharsets.UTF_8);
     }
 }

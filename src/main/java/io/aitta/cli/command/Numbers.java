@@ -19,6 +19,13 @@ public final class Numbers {
         }
     }
 
+    /** @param limit the value of --limit; null: none was given */
+    public static void checkLimit(Long limit) {
+        if (limit != null && limit < 1) {
+            throw CommandException.badInput("--limit must be at least 1, not " + limit);
+        }
+    }
+
     /**
      * Returns the number of a partition.
      *

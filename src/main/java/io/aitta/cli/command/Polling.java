@@ -58,7 +58,7 @@ public final class Polling {
         String continues = ", but the work continues: " + result.last().pending();
         throw result.interrupted()
                 ? new CommandException(ExitStatus.INTERRUPTED, "no longer waiting" + continues)
-                : CommandException.notFound("not done within " + Durations.shown(timeout.orElseThrow()) + continues);
+                : CommandException.notFound("not done within " + Durations.format(timeout.orElseThrow()) + continues);
     }
 
     /** Like {@link #await}, for callers to whom a timeout or Ctrl-C is not an error. */

@@ -24,12 +24,12 @@ public final class ShellWords {
     }
 
     /** Splits a line into words. A blank line or a comment has none. Fails with bad input if a quote is not closed. */
-    public static List<String> of(String line) {
+    public static List<String> split(String line) {
         return line.strip().startsWith("#") ? List.of() : new ShellWords(line).split();
     }
 
     /** Quotes a word so that a shell and this class read it back. */
-    public static String quoted(String word) {
+    public static String quote(String word) {
         return PLAIN.matcher(word).matches() ? word : "'" + word.replace("'", "'\\''") + "'";
     }
 
@@ -39,7 +39,7 @@ public final class ShellWords {
             if (Character.isWhitespace(c)) {
                 endWord();
             } else if (c == '\'' || c == '"') {
-                quoted(c);
+                readQuoted(c);
             } else if (c == '\\') {
                 inWord().append(escaped());
             } else {
@@ -50,7 +50,7 @@ public final class ShellWords {
         return words;
     }
 
-    private void quoted(char quote) {
+    private void readQuoted(char quote) {
         StringBuilder target = inWord();
         while (at < line.length()) {
             char c = line.charAt(at++);

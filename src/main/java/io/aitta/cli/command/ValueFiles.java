@@ -18,7 +18,7 @@ public final class ValueFiles {
     private ValueFiles() {}
 
     /** Describes an error with a file, because Java's message is often only its name. */
-    public static String why(IOException failure) {
+    public static String describe(IOException failure) {
         if (failure instanceof NoSuchFileException missing) {
             return "there is no " + Text.quote(missing.getFile());
         }
@@ -37,7 +37,7 @@ public final class ValueFiles {
         } catch (NoSuchFileException e) {
             throw CommandException.badInput("there is no file " + Text.quote(file.toString()));
         } catch (IOException e) {
-            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be read: " + why(e));
+            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be read: " + describe(e));
         }
     }
 
@@ -58,7 +58,7 @@ public final class ValueFiles {
         try {
             Files.write(file, value.toByteArray());
         } catch (IOException e) {
-            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be written: " + why(e));
+            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be written: " + describe(e));
         }
     }
 }

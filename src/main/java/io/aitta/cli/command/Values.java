@@ -34,12 +34,12 @@ public final class Values {
         }
     }
 
-    public static ByteString shown(ByteString value, boolean hex) {
+    public static ByteString encode(ByteString value, boolean hex) {
         return hex ? utf8(HexFormat.of().formatHex(value.toByteArray())) : value;
     }
 
     /** Writes a value in one line: backslash, tab, newline and carriage return are escaped as in C. */
-    static ByteString onOneLine(ByteString value) {
+    static ByteString escape(ByteString value) {
         var line = ByteString.newOutput(value.size());
         for (byte b : value) {
             switch (b) {
@@ -61,7 +61,7 @@ public final class Values {
     /** Adds {@code value} and {@code encoding}: utf-8, hex if asked for, or base64 for what is not UTF-8. */
     public static void put(ObjectNode json, ByteString value, boolean hex) {
         if (hex) {
-            json.put("value", shown(value, true).toStringUtf8()).put("encoding", "hex");
+            json.put("value", encode(value, true).toStringUtf8()).put("encoding", "hex");
         } else if (value.isValidUtf8()) {
             json.put("value", value.toStringUtf8()).put("encoding", "utf-8");
         } else {
@@ -89,17 +89,17 @@ public final class Values {
     }
 
     /** Writes a token or cursor with characters that need no quotes in a shell. */
-    public static String ofToken(ByteString token) {
+    public static String formatToken(ByteString token) {
         return Base64.getUrlEncoder().withoutPadding().encodeToString(token.toByteArray());
     }
 
     /**
-     * Decodes a token or cursor from the text that {@link #ofToken} returned.
+     * Decodes a token or cursor from the text that {@link #formatToken} returned.
      *
      * @param text null: an empty token
      * @throws IllegalArgumentException if the text is not valid base64
      */
-    public static ByteString token(String text) {
+    public static ByteString parseToken(String text) {
         return text == null
                 ? ByteString.EMPTY
                 : ByteString.copyFrom(Base64.getUrlDecoder().decode(text));

@@ -26,7 +26,7 @@ final class BatchCommands {
     private BatchCommands() {}
 
     /** The base of the commands that take only keys. */
-    abstract static class OfKeys extends CliCommand {
+    abstract static class MultiKeyCommand extends CliCommand {
         @Parameters(arity = "1..*", paramLabel = "KEY", description = "Keys, as UTF-8.")
         List<String> keys;
     }
@@ -54,7 +54,7 @@ final class BatchCommands {
                 "  aitta del lock --if-value me",
                 "  aitta del job --if-version 12 --previous"
             })
-    static final class DelCommand extends OfKeys {
+    static final class DelCommand extends MultiKeyCommand {
         @Mixin
         private ConditionMixin conditions;
 
@@ -69,7 +69,7 @@ final class BatchCommands {
                 throw CommandException.badInput("a condition or --previous takes one key, not " + keys.size());
             }
             conditions.checkWith(writes);
-            AittaTable table = writes.over(table());
+            AittaTable table = writes.applyTo(table());
             DeleteOptions options = condition.map(DeleteOptions.DEFAULT::onlyIf).orElse(DeleteOptions.DEFAULT);
             if (special && !writes.isFast()) {
                 return one(table, conditions.wantsPrevious() ? options.returningPrevious() : options);
@@ -111,7 +111,7 @@ final class BatchCommands {
             footerHeading =
                     "JSON: {\"exists\":[{\"key\",\"exists\"} or {\"key\",\"error\":{\"kind\",\"reason\",\"message\"}}]}",
             footer = {"  aitta exists greeting", "  aitta exists lock --consistency strong && echo taken"})
-    static final class ExistsCommand extends OfKeys {
+    static final class ExistsCommand extends MultiKeyCommand {
         @Mixin
         private ReadMixin reads;
 
@@ -120,7 +120,7 @@ final class BatchCommands {
             var report = new KeyReport(this, "exists");
             KeyReport.each(
                     keys,
-                    reads.over(table())::exists,
+                    reads.applyTo(table())::exists,
                     (key, exists) -> {
                         report.add(key, exists).put("exists", exists);
                         report.line(key, exists ? "\tyes" : "\tno", ByteString.EMPTY);
@@ -148,7 +148,7 @@ final class BatchCommands {
                 "  aitta mget a b c --consistency eventual",
                 "  aitta mget a b c | cut -f 2              values alone"
             })
-    static final class MgetCommand extends OfKeys {
+    static final class MgetCommand extends MultiKeyCommand {
         @Option(names = "--hex", description = "Print the values as hex digits.")
         private boolean hex;
 
@@ -158,16 +158,16 @@ final class BatchCommands {
         @Override
         public Integer call() {
             List<ReadOutcome> outcomes =
-                    reads.over(table()).multiGet(keys.toArray(String[]::new)).await();
+                    reads.applyTo(table()).multiGet(keys.toArray(String[]::new)).await();
             var report = new KeyReport(this, "reads");
             for (int i = 0; i < outcomes.size(); i++) {
                 String key = keys.get(i);
                 if (outcomes.get(i) instanceof ReadOutcome.Found found) {
                     var one = report.add(key, true).put("found", true);
-                    if (json()) { // values can be large
+                    if (isJson()) { // values can be large
                         Values.put(one, found.value(), hex);
                     }
-                    report.line(key, "\t", Values.shown(found.value().bytes(), hex));
+                    report.line(key, "\t", Values.encode(found.value().bytes(), hex));
                 } else if (outcomes.get(i) instanceof ReadOutcome.Failed failed) {
                     report.failedLine(key, failed.error());
                 } else {
@@ -219,7 +219,7 @@ final class BatchCommands {
             for (int i = 0; i < words.size(); i += 2) {
                 entries.add(Map.entry(Values.utf8(words.get(i)), Values.parse(words.get(i + 1), hex)));
             }
-            var table = writes.over(table());
+            var table = writes.applyTo(table());
             List<WriteOutcome> outcomes = timeToLive == null
                     ? table.multiSet(entries).await()
                     : table.multiSet(entries, timeToLive).await();
@@ -253,14 +253,14 @@ final class BatchCommands {
                   with --ack fast "sent" in place of "existed"
             """,
             footer = {"  aitta mdel a b c", "  aitta scan --prefix tmp: --keys-only | xargs aitta mdel"})
-    static final class MdelCommand extends OfKeys {
+    static final class MdelCommand extends MultiKeyCommand {
         @Mixin
         private WriteMixin writes;
 
         @Override
         public Integer call() {
             boolean fast = writes.isFast();
-            List<DeleteOutcome> outcomes = writes.over(table())
+            List<DeleteOutcome> outcomes = writes.applyTo(table())
                     .multiDelete(keys.toArray(String[]::new))
                     .await();
             var report = new KeyReport(this, "deletes");

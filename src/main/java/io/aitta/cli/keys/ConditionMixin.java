@@ -93,7 +93,7 @@ final class ConditionMixin {
                     before.map(value -> Values.put(Json.object(), value, false)).orElse(null));
         }
         command.print(() -> applied ? done + "\n" : "", () -> json);
-        if (previous && !command.json()) {
+        if (previous && !command.isJson()) {
             command.printLine(
                     before.isPresent() ? "previous: " : "previous (none)",
                     before.map(VersionedValue::bytes).orElse(ByteString.EMPTY));

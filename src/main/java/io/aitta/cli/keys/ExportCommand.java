@@ -70,7 +70,7 @@ final class ExportCommand extends CliCommand {
             return file == null ? nothingToResume() : run(format, file);
         } catch (IOException e) {
             throw CommandException.badInput(
-                    "file " + Text.quote(transfer.name()) + " cannot be written: " + ValueFiles.why(e));
+                    "file " + Text.quote(transfer.name()) + " cannot be written: " + ValueFiles.describe(e));
         }
     }
 
@@ -79,9 +79,9 @@ final class ExportCommand extends CliCommand {
             return ExportFile.to(io().out());
         }
         Path path = transfer.path();
-        String what = what(format);
+        String description = description(format);
         if (resume) {
-            var before = ExportFile.resume(path, what);
+            var before = ExportFile.resume(path, description);
             if (before.isPresent() || Files.exists(path)) {
                 return before.orElse(null);
             }
@@ -89,23 +89,23 @@ final class ExportCommand extends CliCommand {
             throw CommandException.badInput("file " + Text.quote(transfer.name())
                     + " exists already; add --overwrite to replace it, or --resume to continue it");
         }
-        return ExportFile.begin(path, what);
+        return ExportFile.begin(path, description);
     }
 
     /** The settings that must not change when an export is resumed. */
-    private String what(RowFormat format) {
-        return format.word() + " of table " + common().table()
+    private String description(RowFormat format) {
+        return format.word() + " of table " + settings().table()
                 + (prefix == null ? "" : ", prefix " + prefix)
                 + (tag == null ? "" : ", tag " + tag);
     }
 
     private int nothingToResume() {
-        complain("file " + Text.quote(transfer.name()) + " is complete; there is nothing to resume");
+        warn("file " + Text.quote(transfer.name()) + " is complete; there is nothing to resume");
         return ExitStatus.DONE;
     }
 
     private int run(RowFormat format, ExportFile file) throws IOException {
-        AittaTable table = reads.over(table());
+        AittaTable table = reads.applyTo(table());
         KeyRange range = range();
         progress.start();
         var last = new AtomicReference<>(new Transferred(0, 0));
@@ -118,10 +118,10 @@ final class ExportCommand extends CliCommand {
                     }
                 });
         try (var interrupts = InterruptHandler.onCtrlC(export::stop)) {
-            boolean whole = export.run();
+            boolean complete = export.run();
             progress.finish(last.get().rows(), last.get().bytes());
-            report(last.get(), whole);
-            return whole ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
+            report(last.get(), complete);
+            return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         } catch (AittaException e) {
             throw transfer.isPipe() || e.reason().equals("TABLE_NOT_FOUND")
                     ? e
@@ -130,15 +130,15 @@ final class ExportCommand extends CliCommand {
         }
     }
 
-    private void report(Transferred end, boolean whole) {
-        if (!whole) {
-            complain(transfer.stoppedAfter(end.rows()));
+    private void report(Transferred end, boolean complete) {
+        if (!complete) {
+            warn(transfer.stoppedAfter(end.rows()));
         }
         if (transfer.isPipe()) {
             return;
         }
-        print(() -> whole ? "exported " + end.rows() + " rows, " + end.bytes() + " bytes\n" : "", () -> Json.of(end)
-                .put("complete", whole));
+        print(() -> complete ? "exported " + end.rows() + " rows, " + end.bytes() + " bytes\n" : "", () -> Json.of(end)
+                .put("complete", complete));
     }
 
     private KeyRange range() {

@@ -78,7 +78,7 @@ final class ImportCommand extends CliCommand {
         try (InputStream in = open()) {
             return run(in, format, resume);
         } catch (IOException e) {
-            throw CommandException.badInput(transfer.name() + ": " + ValueFiles.why(e));
+            throw CommandException.badInput(transfer.name() + ": " + ValueFiles.describe(e));
         }
     }
 
@@ -109,7 +109,7 @@ final class ImportCommand extends CliCommand {
                 row -> write(table, row),
                 onError.equals("skip"),
                 sidecar,
-                "table " + common().table(),
+                "table " + settings().table(),
                 this::failed,
                 rows -> progress.update(rows, read.bytes, read.bytes, size));
         try (var interrupts = InterruptHandler.onCtrlC(work::stop)) {
@@ -136,16 +136,16 @@ final class ImportCommand extends CliCommand {
 
     private void failed(Failure failure) {
         String where = transfer.name() + ":" + failure.line() + ": ";
-        complain(where + failure.failure().map(CommandException::describe).orElse(failure.problem()));
+        warn(where + failure.failure().map(CommandException::describe).orElse(failure.problem()));
         worst = Math.max(worst, failure.failure().map(ExitStatus::of).orElse(ExitStatus.BAD_INPUT));
     }
 
     private int report(TableImport.Result result) {
         if (!result.complete()) {
-            complain(transfer.stoppedAfter(result.rows()));
+            warn(transfer.stoppedAfter(result.rows()));
             worst = Math.max(worst, result.failed() > 0 ? worst : ExitStatus.REJECTED_OR_UNAVAILABLE);
         }
-        respond(
+        printResult(
                 "imported " + result.written() + " rows"
                         + (result.kept() > 0 ? ", kept " + result.kept() : "")
                         + (result.failed() > 0 ? ", failed " + result.failed() : ""),

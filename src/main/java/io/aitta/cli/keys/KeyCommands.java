@@ -69,7 +69,7 @@ public final class KeyCommands {
                 "  aitta get news --consistency eventual --max-staleness 2s",
                 "  aitta -t users -o json get user:42"
             })
-    static final class GetCommand extends OfKey {
+    static final class GetCommand extends SingleKeyCommand {
         @Option(names = "--hex", description = "Print the value as hex digits.")
         private boolean hex;
 
@@ -87,17 +87,17 @@ public final class KeyCommands {
 
         @Override
         public Integer call() {
-            Optional<VersionedValue> found = reads.over(table()).get(key).await();
+            Optional<VersionedValue> found = reads.applyTo(table()).get(key).await();
             if (found.isEmpty()) {
                 throw notFound(key, Json.object().put("key", key).put("found", false));
             }
             ByteString value = found.get().bytes();
             if (file != null) {
-                ValueFiles.write(file, Values.shown(value, hex));
-            } else if (json()) {
+                ValueFiles.write(file, Values.encode(value, hex));
+            } else if (isJson()) {
                 printJson(Values.put(Json.object().put("key", key).put("found", true), found.get(), hex));
             } else {
-                printBytes(Values.shown(value, hex));
+                printBytes(Values.encode(value, hex));
                 printText(raw ? "" : "\n");
             }
             return ExitStatus.DONE;
@@ -150,7 +150,7 @@ public final class KeyCommands {
         public Integer call() {
             SetOptions options = options();
             conditions.checkWith(writes);
-            var table = writes.over(table());
+            var table = writes.applyTo(table());
             SetResult result = table.set(Values.utf8(entry.key()), entry.value(this), options)
                     .await();
             var json = Json.object().put("key", entry.key());
@@ -191,7 +191,7 @@ public final class KeyCommands {
 
         @Override
         public Integer call() {
-            var table = writes.over(table());
+            var table = writes.applyTo(table());
             AppendResult result =
                     table.append(Values.utf8(entry.key()), entry.value(this)).await();
             return writes.number(this, entry.key(), result.version(), "length", result.length());
@@ -213,7 +213,7 @@ public final class KeyCommands {
                 "  aitta incr stock -3",
                 "  aitta incr stock --by -3"
             })
-    static final class IncrCommand extends OfKey {
+    static final class IncrCommand extends SingleKeyCommand {
         @Parameters(
                 index = "1",
                 arity = "0..1",
@@ -233,7 +233,7 @@ public final class KeyCommands {
                 throw CommandException.badInput("give either an AMOUNT or --by, not both");
             }
             long toAdd = amount != null ? amount : by != null ? by : 1;
-            IncrementResult result = writes.over(table()).increment(key, toAdd).await();
+            IncrementResult result = writes.applyTo(table()).increment(key, toAdd).await();
             return writes.number(this, key, result.version(), "value", result.value());
         }
     }
@@ -247,7 +247,7 @@ public final class KeyCommands {
             },
             footerHeading = "JSON: {\"key\",\"existed\"}; with --ack fast only {\"key\",\"sent\"}",
             footer = {"  aitta expire greeting 30s", "  aitta expire session:42 1h30m"})
-    static final class ExpireCommand extends OfKey {
+    static final class ExpireCommand extends SingleKeyCommand {
         @Parameters(
                 index = "1",
                 paramLabel = "TIME",
@@ -259,7 +259,7 @@ public final class KeyCommands {
 
         @Override
         public Integer call() {
-            return writes.done(this, key, writes.over(table()).expire(key, time).await());
+            return writes.done(this, key, writes.applyTo(table()).expire(key, time).await());
         }
     }
 
@@ -271,13 +271,13 @@ public final class KeyCommands {
             },
             footerHeading = "JSON: {\"key\",\"existed\"}; with --ack fast only {\"key\",\"sent\"}",
             footer = "  aitta persist session:42")
-    static final class PersistCommand extends OfKey {
+    static final class PersistCommand extends SingleKeyCommand {
         @Mixin
         private WriteMixin writes;
 
         @Override
         public Integer call() {
-            return writes.done(this, key, writes.over(table()).persist(key).await());
+            return writes.done(this, key, writes.applyTo(table()).persist(key).await());
         }
     }
 
@@ -291,13 +291,13 @@ public final class KeyCommands {
             footerHeading =
                     "JSON: {\"key\",\"found\",\"version\",\"remaining_millis\"}; the last only if the key expires",
             footer = {"  aitta ttl session:42", "  aitta -o json ttl session:42 | jq .remaining_millis"})
-    static final class TtlCommand extends OfKey {
+    static final class TtlCommand extends SingleKeyCommand {
         @Mixin
         private ReadMixin reads;
 
         @Override
         public Integer call() {
-            Optional<TimeToLive> found = reads.over(table()).timeToLive(key).await();
+            Optional<TimeToLive> found = reads.applyTo(table()).timeToLive(key).await();
             var json = Json.object().put("key", key).put("found", found.isPresent());
             if (found.isEmpty()) {
                 throw notFound(key, json);
@@ -305,12 +305,12 @@ public final class KeyCommands {
             json.put("version", found.get().version());
             var remaining = found.get().remaining();
             remaining.ifPresent(rest -> json.put("remaining_millis", rest.toMillis()));
-            return respond(remaining.map(Durations::shown).orElse("never"), () -> json);
+            return printResult(remaining.map(Durations::format).orElse("never"), () -> json);
         }
     }
 
     /** The base of the commands for one key. */
-    abstract static class OfKey extends CliCommand {
+    abstract static class SingleKeyCommand extends CliCommand {
         @Parameters(index = "0", paramLabel = "KEY", description = "The key, as UTF-8.")
         String key;
     }

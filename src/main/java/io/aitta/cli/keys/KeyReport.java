@@ -40,10 +40,10 @@ final class KeyReport {
             BiConsumer<String, T> responded,
             BiConsumer<String, AittaException> failed) {
         var inProgress = new ArrayDeque<AittaFuture<T>>();
-        int asked = 0;
+        int sent = 0;
         for (String key : keys) {
-            while (asked < keys.size() && inProgress.size() < IN_FLIGHT) {
-                inProgress.add(call.apply(keys.get(asked++)));
+            while (sent < keys.size() && inProgress.size() < IN_FLIGHT) {
+                inProgress.add(call.apply(keys.get(sent++)));
             }
             try {
                 responded.accept(key, inProgress.remove().await());
@@ -64,7 +64,7 @@ final class KeyReport {
     }
 
     void failed(String key, AittaException failure) {
-        worst = Math.max(worst, command.complain("key " + Text.quote(key), failure));
+        worst = Math.max(worst, command.warn("key " + Text.quote(key), failure));
         entries.addObject().put("key", key).set("error", error(failure));
     }
 
@@ -83,7 +83,7 @@ final class KeyReport {
 
     /** Prints the line of a key, unless the output is JSON. */
     void line(String key, String text, ByteString value) {
-        if (!command.json()) {
+        if (!command.isJson()) {
             command.printLine(Values.utf8(key), text, value);
         }
     }
@@ -96,7 +96,7 @@ final class KeyReport {
         }
         add(key, existed).put("existed", existed);
         if (!existed) {
-            command.complain("key " + Text.quote(key) + " not found");
+            command.warn("key " + Text.quote(key) + " not found");
         }
     }
 

@@ -6,6 +6,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
@@ -62,7 +63,7 @@ final class RangeCommands {
         @Option(
                 names = "--relaxed",
                 description =
-                        "If the snapshot of a partition expires (after 30 s, or with its node), go on with a newer "
+                        "If the snapshot of a partition expires (after 30 s, or with its node), continue with a newer "
                                 + "one instead of failing with SCAN_EXPIRED.")
         private boolean relaxed;
 
@@ -81,7 +82,7 @@ final class RangeCommands {
         @Override
         public Integer call() {
             ScanOptions options = options();
-            AittaTable table = reads.over(table());
+            AittaTable table = reads.applyTo(table());
             KeyRange keys = range.range();
             if (page || cursor != null) {
                 return printPage(table.scanPage(keys, options, decoded(cursor)).await());
@@ -93,9 +94,7 @@ final class RangeCommands {
         }
 
         private ScanOptions options() {
-            if (limit != null && limit < 1) {
-                throw CommandException.badInput("--limit must be at least 1, not " + limit);
-            }
+            Numbers.checkLimit(limit);
             ScanOptions options = limit == null ? ScanOptions.DEFAULT : ScanOptions.DEFAULT.limit(limit);
             options = keysOnly ? options.keysOnly() : options;
             return relaxed ? options.relaxed() : options;
@@ -120,25 +119,25 @@ final class RangeCommands {
 
         private int printPage(ScanPage page) {
             page.entries().forEach(this::print);
-            String next = page.isLast() ? null : Values.ofToken(page.cursor());
-            if (json()) {
+            String next = page.isLast() ? null : Values.formatToken(page.cursor());
+            if (isJson()) {
                 printJson(Json.object().put("cursor", next));
             } else {
-                complain(next == null ? "this was the last page" : "there may be more: --cursor " + next);
+                warn(next == null ? "this was the last page" : "there may be more: --cursor " + next);
             }
             return ExitStatus.DONE;
         }
 
         private static ByteString decoded(String cursor) {
             try {
-                return Values.token(cursor);
+                return Values.parseToken(cursor);
             } catch (IllegalArgumentException e) {
                 throw CommandException.badInput(Text.quote(cursor) + " is not a cursor; 'scan --page' prints one");
             }
         }
 
         private void print(ScanEntry entry) {
-            if (json()) {
+            if (isJson()) {
                 printJson(json(entry));
                 return;
             }
@@ -147,7 +146,7 @@ final class RangeCommands {
             } else if (entry.fields() > 0) {
                 printLine(entry.key(), "\t(a hash, fields: " + entry.fields() + ")");
             } else {
-                printLine(entry.key(), "\t", Values.shown(entry.value().bytes(), hex));
+                printLine(entry.key(), "\t", Values.encode(entry.value().bytes(), hex));
             }
         }
 
@@ -184,8 +183,8 @@ final class RangeCommands {
 
         @Override
         public Integer call() {
-            KeyCount count = reads.over(table()).count(range.range()).await();
-            return respond(
+            KeyCount count = reads.applyTo(table()).count(range.range()).await();
+            return printResult(
                     (count.exact() ? "" : "about ") + count.keys() + " keys, " + count.bytes() + " bytes",
                     () -> Json.of(count));
         }
@@ -222,10 +221,10 @@ final class RangeCommands {
                         "say which keys, with --prefix, --tag, --from or --to; 'aitta flush' removes all of a table");
             }
             if (!yes) {
-                throw CommandException.badInput("this would remove keys of table " + Text.quote(common().table())
+                throw CommandException.badInput("this would remove keys of table " + Text.quote(settings().table())
                         + " for good; add --yes if that is what you want, and see with 'aitta scan' which they are");
             }
-            writes.over(table()).deleteRange(range.range()).await();
+            writes.applyTo(table()).deleteRange(range.range()).await();
             return writes.done(this);
         }
     }
@@ -248,10 +247,10 @@ final class RangeCommands {
         @Override
         public Integer call() {
             if (!yes) {
-                throw CommandException.badInput("this would remove all keys of table " + Text.quote(common().table())
+                throw CommandException.badInput("this would remove all keys of table " + Text.quote(settings().table())
                         + " for good; add --yes if that is what you want");
             }
-            writes.over(table()).flush().await();
+            writes.applyTo(table()).flush().await();
             return writes.done(this);
         }
     }

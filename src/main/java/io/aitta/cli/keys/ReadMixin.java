@@ -33,7 +33,7 @@ public final class ReadMixin {
             description = "With eventual: see at least all writes that were acknowledged this long ago.")
     private Duration maxStaleness;
 
-    public AittaTable over(AittaTable table) {
+    public AittaTable applyTo(AittaTable table) {
         return table.withConsistency(consistency());
     }
 

@@ -82,11 +82,11 @@ final class TransactionScript {
     }
 
     private static List<ByteString> words(String line) {
-        return ShellWords.of(line).stream().map(Values::utf8).toList();
+        return ShellWords.split(line).stream().map(Values::utf8).toList();
     }
 
     private void condition(String line) {
-        List<String> words = ShellWords.of(line);
+        List<String> words = ShellWords.split(line);
         String kind = words.isEmpty() ? "" : words.get(0);
         Condition condition =
                 switch (kind + words.size()) {
@@ -131,12 +131,12 @@ final class TransactionScript {
                 switch (verb + (expires ? " --ttl" : words.size())) {
                     case "get2" -> Operation.get(key);
                     case "set3" -> Operation.set(key, last);
-                    case "set --ttl" -> Operation.set(key, words.get(2), Durations.aboveZero(last.toStringUtf8()));
+                    case "set --ttl" -> Operation.set(key, words.get(2), Durations.parsePositive(last.toStringUtf8()));
                     case "del2" -> Operation.delete(key);
                     case "append3" -> Operation.append(key, last);
                     case "incr2" -> Operation.increment(key, 1);
                     case "incr3" -> Operation.increment(key, number("an amount", last.toStringUtf8()));
-                    case "expire3" -> Operation.expire(key, Durations.aboveZero(last.toStringUtf8()));
+                    case "expire3" -> Operation.expire(key, Durations.parsePositive(last.toStringUtf8()));
                     case "persist2" -> Operation.persist(key);
                     default ->
                         throw CommandException.badInput(

@@ -84,7 +84,7 @@ final class TxnCommand extends CliCommand {
         TransactionScript script = script();
         boolean fast = writes.isFast();
         Transaction transaction = script.transaction();
-        TransactionResult result = writes.over(table()).transaction(transaction).await();
+        TransactionResult result = writes.applyTo(table()).transaction(transaction).await();
         return fast ? writes.sent(this, Json.object()) : report(script.steps(result.succeeded()), result);
     }
 
@@ -112,28 +112,28 @@ final class TxnCommand extends CliCommand {
         return TransactionScript.read(text.toStringUtf8());
     }
 
-    /** @param asked the operations that were done */
-    private int report(List<TransactionScript.Step> asked, TransactionResult result) {
+    /** @param steps the operations that were done */
+    private int report(List<TransactionScript.Step> steps, TransactionResult result) {
         var json = Json.object().put("succeeded", result.succeeded()).put("version", result.version());
         var results = json.putArray("results");
-        if (!json()) {
+        if (!isJson()) {
             printLine(result.succeeded() ? "OK" : "ELSE");
         }
-        for (int i = 0; i < asked.size(); i++) {
-            TransactionScript.Step step = asked.get(i);
+        for (int i = 0; i < steps.size(); i++) {
+            TransactionScript.Step step = steps.get(i);
             var one = results.addObject().put("op", step.verb()).put("key", step.key());
             Optional<ByteString> shown = put(one, result.steps().get(i));
-            if (!json()) {
+            if (!isJson()) {
                 String rest = shown.isPresent() ? "\t" : " (not found)";
                 printLine(step.verb() + " ", Values.utf8(step.key()), rest, shown.orElse(ByteString.EMPTY));
             }
         }
-        if (json()) {
+        if (isJson()) {
             printJson(json);
         }
         if (!result.succeeded()) {
-            complain("a condition does not hold"
-                    + (asked.isEmpty() ? ", nothing happened" : "; the operations of --else were done"));
+            warn("a condition does not hold"
+                    + (steps.isEmpty() ? ", nothing happened" : "; the operations of --else were done"));
         }
         return result.succeeded() ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
     }
@@ -142,7 +142,7 @@ final class TxnCommand extends CliCommand {
     private Optional<ByteString> put(ObjectNode json, TransactionResult.Step step) {
         if (step instanceof TransactionResult.Step.Got got) {
             json.put("found", got.value().isPresent());
-            if (json()) { // values can be large
+            if (isJson()) { // values can be large
                 got.value().ifPresent(value -> Values.put(json, value, false));
             }
             return got.value().map(VersionedValue::bytes);

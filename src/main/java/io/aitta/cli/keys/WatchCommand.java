@@ -6,6 +6,7 @@ import io.aitta.cli.command.CliCommand;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.InterruptHandler;
+import io.aitta.cli.command.Numbers;
 import io.aitta.cli.command.Values;
 import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
@@ -70,9 +71,7 @@ final class WatchCommand extends CliCommand {
     public Integer call() {
         WatchTarget target = target();
         ByteString from = token();
-        if (limit != null && limit < 1) {
-            throw CommandException.badInput("--limit must be at least 1, not " + limit);
-        }
+        Numbers.checkLimit(limit);
         try (var interrupts = InterruptHandler.onCtrlC(() -> stopped.set(true));
                 ChangeFeed feed = table().watch(target, from)) {
             boolean rejected = false;
@@ -84,7 +83,7 @@ final class WatchCommand extends CliCommand {
             } finally {
                 io().out().flush();
                 if (!rejected && !feed.token().isEmpty()) {
-                    complain("go on with --from-token " + Values.ofToken(feed.token()));
+                    warn("resume with --from-token " + Values.formatToken(feed.token()));
                 }
             }
             return ExitStatus.DONE;
@@ -94,7 +93,7 @@ final class WatchCommand extends CliCommand {
                     ? e
                     : new CommandException(
                             ExitStatus.of(e),
-                            CommandException.describe(e) + "; the oldest is --from-token " + Values.ofToken(oldest));
+                            CommandException.describe(e) + "; the oldest is --from-token " + Values.formatToken(oldest));
         }
     }
 
@@ -116,7 +115,7 @@ final class WatchCommand extends CliCommand {
     }
 
     private void print(Change change, ByteString after) {
-        if (json()) {
+        if (isJson()) {
             printJson(json(change, after));
             return;
         }
@@ -142,7 +141,7 @@ final class WatchCommand extends CliCommand {
         return json.put("timestamp_millis", change.timestamp().toEpochMilli())
                 .put("partition", change.partition())
                 .put("index", change.index())
-                .put("token", Values.ofToken(after));
+                .put("token", Values.formatToken(after));
     }
 
     private static String word(Change change) {
@@ -151,7 +150,7 @@ final class WatchCommand extends CliCommand {
 
     private ByteString token() {
         try {
-            return Values.token(token);
+            return Values.parseToken(token);
         } catch (IllegalArgumentException e) {
             throw CommandException.badInput(
                     "--from-token takes what a watch printed at its end, not " + Text.quote(token));

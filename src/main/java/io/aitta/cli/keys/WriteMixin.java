@@ -29,7 +29,7 @@ public final class WriteMixin {
                     + "printed).")
     private String acknowledgement;
 
-    public AittaTable over(AittaTable table) {
+    public AittaTable applyTo(AittaTable table) {
         return table.withAcknowledgement(isFast() ? Acknowledgement.FAST : Acknowledgement.QUORUM);
     }
 
@@ -46,14 +46,14 @@ public final class WriteMixin {
 
     /** Reports a write with {@code --ack fast}, whose result is unknown. */
     int sent(CliCommand command, ObjectNode json) {
-        return command.respond("SENT", () -> json.put("sent", true));
+        return command.printResult("SENT", () -> json.put("sent", true));
     }
 
     /** Reports a write that has no result. */
     int done(CliCommand command) {
         return isFast()
                 ? sent(command, Json.object())
-                : command.respond("OK", () -> Json.object().put("done", true));
+                : command.printResult("OK", () -> Json.object().put("done", true));
     }
 
     /** Reports a write that changes a key only if it exists. */
@@ -66,7 +66,7 @@ public final class WriteMixin {
         if (!existed) {
             throw command.notFound(key, json);
         }
-        return command.respond("OK", () -> json);
+        return command.printResult("OK", () -> json);
     }
 
     /** Reports a write whose result is a number, with its name in JSON. */
@@ -74,7 +74,7 @@ public final class WriteMixin {
         var json = Json.object().put("key", key);
         return isFast()
                 ? sent(command, json)
-                : command.respond(Long.toString(number), () -> json.put("version", version)
+                : command.printResult(Long.toString(number), () -> json.put("version", version)
                         .put(name, number));
     }
 }

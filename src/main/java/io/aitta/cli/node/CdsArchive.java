@@ -119,7 +119,7 @@ public final class CdsArchive {
                 writeUnderLock(classes.substring(0, classes.lastIndexOf('\n') + 1), err, announce);
             }
         } catch (IOException e) {
-            err.println("aitta: the CDS archive " + file + " cannot be written: " + ValueFiles.why(e));
+            err.println("aitta: the CDS archive " + file + " cannot be written: " + ValueFiles.describe(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -229,7 +229,7 @@ public final class LocalCluster implements AutoCloseable {
             Directories.delete(directory);
         } catch (UncheckedIOException e) {
             throw CommandException.rejected("the temporary directory " + directory + " cannot be removed: "
-                    + ValueFiles.why(e.getCause()) + "; remove it by hand");
+                    + ValueFiles.describe(e.getCause()) + "; remove it by hand");
         }
     }
 }

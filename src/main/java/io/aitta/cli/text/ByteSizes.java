@@ -23,7 +23,7 @@ public final class ByteSizes {
     }
 
     /** Writes a size with one decimal, in the largest unit that fits. */
-    public static String about(long bytes) {
+    public static String approximate(long bytes) {
         int unit = 0;
         double count = bytes;
         while (count >= 1_024 && unit < UNITS.size() - 1) {
@@ -34,7 +34,7 @@ public final class ByteSizes {
     }
 
     /** Writes a size exactly, in the largest unit that divides it. */
-    public static String shown(long bytes) {
+    public static String exact(long bytes) {
         int unit = 0;
         long count = bytes;
         while (count != 0 && count % 1024 == 0 && unit < UNITS.size() - 1) {

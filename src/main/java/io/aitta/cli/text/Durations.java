@@ -18,12 +18,12 @@ public final class Durations {
     }
 
     /** Writes how long something has been running, without milliseconds. */
-    public static String upFor(long millis) {
-        return shown(Duration.ofSeconds(millis / 1_000));
+    public static String formatUptime(long millis) {
+        return format(Duration.ofSeconds(millis / 1_000));
     }
 
     /** Writes a time exactly, in the form that {@link #parse} reads. */
-    public static String shown(Duration time) {
+    public static String format(Duration time) {
         long millis = time.toMillis();
         var text = new StringBuilder();
         for (String unit : List.of("d", "h", "m")) {
@@ -49,7 +49,7 @@ public final class Durations {
      *
      * @throws TypeConversionException if the text is not one
      */
-    public static Duration aboveZero(String text) {
+    public static Duration parsePositive(String text) {
         return parse(text)
                 .filter(time -> !time.isZero())
                 .orElseThrow(() -> new TypeConversionException(

@@ -1,7 +1,7 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.cluster.Replies.move;
-import static io.aitta.cli.cluster.Replies.moves;
+import static io.aitta.cli.cluster.CannedResponses.move;
+import static io.aitta.cli.cluster.CannedResponses.moves;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -408,7 +408,7 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(orders()).as("nothing was ordered").isEmpty();
 
         var rejected = shell.atTerminal("no").run("node", "remove", "n2", "--force");
-        rejected.fails(1, "Type n2 to go on: aitta node remove: nothing was done\n");
+        rejected.fails(1, "Type n2 to continue: aitta node remove: nothing was done\n");
         assertThat(orders()).isEmpty();
         shell.atTerminal("n2")
                 .run("node", "remove", "n2", "--force")
@@ -433,9 +433,9 @@ class AdminCommandsTest extends SingleNodeFixture {
                 DescribePartitionRequest.class,
                 DescribePartitionResponse.newBuilder()
                         .setEpoch(50)
-                        .setPartition(Replies.partition(
-                                Replies.replica("n1", Role.ROLE_SECONDARY, 812, 0),
-                                Replies.replica("n2", Role.ROLE_SECONDARY, 0, 0).clearState()))
+                        .setPartition(CannedResponses.partition(
+                                CannedResponses.replica("n1", Role.ROLE_SECONDARY, 812, 0),
+                                CannedResponses.replica("n2", Role.ROLE_SECONDARY, 0, 0).clearState()))
                         .build());
         String[] words = {"partition", "recover", "users", "3", "--unsafe"};
         shell.run(words)
@@ -448,13 +448,13 @@ class AdminCommandsTest extends SingleNodeFixture {
         assertThat(proxy.received(RecoverPartitionRequest.class)).isEmpty();
 
         var done = shell.atTerminal("yes", "users/3").run(words);
-        done.prints("partition users/3 goes on with the survivors, epoch 2\n");
+        done.prints("partition users/3 continues with the survivors, epoch 2\n");
         assertThat(done.err())
                 .contains("n1    secondary  ok         7        812      812    0")
                 .contains("users/3 would continue with only the replica with the longest log.")
-                .contains("Type yes to go on: ", "Type users/3 to go on: ");
+                .contains("Type yes to continue: ", "Type users/3 to continue: ");
         shell.run("partition", "recover", "users", "3", "--unsafe", "--survivor", "n1", "--yes-i-accept-loss")
-                .prints("partition users/3 goes on with the survivors, epoch 2\n");
+                .prints("partition users/3 continues with the survivors, epoch 2\n");
         var last = (RecoverPartitionRequest)
                 proxy.received(RecoverPartitionRequest.class).get(1).request();
         assertThat(last.getAcceptLoss()).isTrue();

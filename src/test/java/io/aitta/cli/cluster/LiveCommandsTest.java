@@ -1,9 +1,9 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.cluster.Replies.move;
-import static io.aitta.cli.cluster.Replies.moves;
-import static io.aitta.cli.cluster.Replies.partition;
-import static io.aitta.cli.cluster.Replies.replica;
+import static io.aitta.cli.cluster.CannedResponses.move;
+import static io.aitta.cli.cluster.CannedResponses.moves;
+import static io.aitta.cli.cluster.CannedResponses.partition;
+import static io.aitta.cli.cluster.CannedResponses.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;

@@ -1,7 +1,7 @@
 package io.aitta.cli.cluster;
 
-import static io.aitta.cli.cluster.Replies.move;
-import static io.aitta.cli.cluster.Replies.moves;
+import static io.aitta.cli.cluster.CannedResponses.move;
+import static io.aitta.cli.cluster.CannedResponses.moves;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.cli.text.ProgressDisplay;

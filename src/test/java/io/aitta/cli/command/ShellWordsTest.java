@@ -9,38 +9,38 @@ import org.junit.jupiter.api.Test;
 class ShellWordsTest {
     @Test
     void blanksSeparateAndQuotesKeepTogether() {
-        assertThat(ShellWords.of("  set   a\tb ")).containsExactly("set", "a", "b");
-        assertThat(ShellWords.of("a 'b c' \"d e\" f\\ g")).containsExactly("a", "b c", "d e", "f g");
-        assertThat(ShellWords.of("a'b'\"c\"d")).containsExactly("abcd");
-        assertThat(ShellWords.of("'' \"\"")).containsExactly("", "");
+        assertThat(ShellWords.split("  set   a\tb ")).containsExactly("set", "a", "b");
+        assertThat(ShellWords.split("a 'b c' \"d e\" f\\ g")).containsExactly("a", "b c", "d e", "f g");
+        assertThat(ShellWords.split("a'b'\"c\"d")).containsExactly("abcd");
+        assertThat(ShellWords.split("'' \"\"")).containsExactly("", "");
     }
 
     @Test
     void aBackslashMeansItselfInSingleQuotesAndInDoubleOnesBeforeMostCharacters() {
-        assertThat(ShellWords.of("'a\\b' \"a\\b\" \"q\\\"q\" \"b\\\\b\" \\'x"))
+        assertThat(ShellWords.split("'a\\b' \"a\\b\" \"q\\\"q\" \"b\\\\b\" \\'x"))
                 .containsExactly("a\\b", "a\\b", "q\"q", "b\\b", "'x");
     }
 
     @Test
     void aCommentIsNoWordsButAHashWithinALineIsOne() {
-        assertThat(ShellWords.of("  # set a b")).isEmpty();
-        assertThat(ShellWords.of("")).isEmpty();
-        assertThat(ShellWords.of("get #1")).containsExactly("get", "#1");
+        assertThat(ShellWords.split("  # set a b")).isEmpty();
+        assertThat(ShellWords.split("")).isEmpty();
+        assertThat(ShellWords.split("get #1")).containsExactly("get", "#1");
     }
 
     @Test
     void aWordIsWrittenSoThatItIsReadAsItself() {
-        assertThat(ShellWords.quoted("10.0.0.1:7401,a:1")).isEqualTo("10.0.0.1:7401,a:1");
+        assertThat(ShellWords.quote("10.0.0.1:7401,a:1")).isEqualTo("10.0.0.1:7401,a:1");
         for (String word : List.of("", "a b", "[::1]:7401", "it's", "a\\b", "\"q\"", "$HOME")) {
-            assertThat(ShellWords.of("x " + ShellWords.quoted(word))).containsExactly("x", word);
+            assertThat(ShellWords.split("x " + ShellWords.quote(word))).containsExactly("x", word);
         }
     }
 
     @Test
     void anUnclosedQuoteIsReported() {
         for (String line : List.of("'a", "a \"b", "\"\\\"")) {
-            assertThatThrownBy(() -> ShellWords.of(line)).as(line).hasMessageContaining("is not closed");
+            assertThatThrownBy(() -> ShellWords.split(line)).as(line).hasMessageContaining("is not closed");
         }
-        assertThatThrownBy(() -> ShellWords.of("a\\")).hasMessageContaining("ends with a backslash");
+        assertThatThrownBy(() -> ShellWords.split("a\\")).hasMessageContaining("ends with a backslash");
     }
 }

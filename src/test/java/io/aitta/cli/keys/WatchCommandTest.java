@@ -28,7 +28,7 @@ class WatchCommandTest extends SingleNodeFixture {
         var result = watch("watch", "user:1", "--limit", "2");
         assertThat(result.status()).isZero();
         assertThat(result.out().lines()).hasSize(2).allMatch(line -> line.matches("set\tuser:1\t\\d+\tone\\\\ttab"));
-        assertThat(result.err()).matches("aitta watch: go on with --from-token \\S+\n");
+        assertThat(result.err()).matches("aitta watch: resume with --from-token \\S+\n");
         String token = result.err().strip().replaceAll(".* ", "");
         var after = watch("watch", "user:1", "--limit", "1", "--from-token", token);
         assertThat(after.out()).startsWith("set\tuser:1\t");

@@ -19,9 +19,9 @@ class ByteSizesTest {
 
     @Test
     void theGreatestUnitThatDividesItIsShown() {
-        assertThat(ByteSizes.shown(65_536)).isEqualTo("64KiB");
-        assertThat(ByteSizes.shown(1_000)).isEqualTo("1000B");
-        assertThat(ByteSizes.shown(1 << 20)).isEqualTo("1MiB");
-        assertThat(ByteSizes.shown(0)).isEqualTo("0B");
+        assertThat(ByteSizes.exact(65_536)).isEqualTo("64KiB");
+        assertThat(ByteSizes.exact(1_000)).isEqualTo("1000B");
+        assertThat(ByteSizes.exact(1 << 20)).isEqualTo("1MiB");
+        assertThat(ByteSizes.exact(0)).isEqualTo("0B");
     }
 }

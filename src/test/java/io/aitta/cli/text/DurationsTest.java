@@ -30,11 +30,11 @@ class DurationsTest {
 
     @Test
     void itIsShownAsPeopleWriteIt() {
-        assertThat(Durations.shown(Duration.ofMillis(567))).isEqualTo("567ms");
-        assertThat(Durations.shown(Duration.ofMillis(59_950))).isEqualTo("59.950s");
-        assertThat(Durations.shown(Duration.ofSeconds(3_600))).isEqualTo("1h");
-        assertThat(Durations.shown(Duration.ofMillis(93_784_567))).isEqualTo("1d2h3m4.567s");
-        assertThat(Durations.shown(Duration.ZERO)).isEqualTo("0s");
+        assertThat(Durations.format(Duration.ofMillis(567))).isEqualTo("567ms");
+        assertThat(Durations.format(Duration.ofMillis(59_950))).isEqualTo("59.950s");
+        assertThat(Durations.format(Duration.ofSeconds(3_600))).isEqualTo("1h");
+        assertThat(Durations.format(Duration.ofMillis(93_784_567))).isEqualTo("1d2h3m4.567s");
+        assertThat(Durations.format(Duration.ZERO)).isEqualTo("0s");
     }
 
     @Test
@@ -42,7 +42,7 @@ class DurationsTest {
         Locale before = Locale.getDefault();
         Locale.setDefault(Locale.forLanguageTag("ar-EG"));
         try {
-            assertThat(Durations.shown(Duration.ofMillis(59_950))).isEqualTo("59.950s");
+            assertThat(Durations.format(Duration.ofMillis(59_950))).isEqualTo("59.950s");
         } finally {
             Locale.setDefault(before);
         }
@@ -50,6 +50,6 @@ class DurationsTest {
 
     @Property
     void whatIsShownIsReadAsTheSame(@ForAll @LongRange(min = 0, max = 1_000_000_000_000_000L) long millis) {
-        assertThat(Durations.parse(Durations.shown(Duration.ofMillis(millis)))).contains(Duration.ofMillis(millis));
+        assertThat(Durations.parse(Durations.format(Duration.ofMillis(millis)))).contains(Duration.ofMillis(millis));
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.cli.cluster;
 
 import io.aitta.cli.command.CliCommand;
+import io.aitta.cli.command.Clients;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.Endpoint;
@@ -9,7 +10,6 @@ import io.aitta.proto.v1.ListNodesRequest;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -17,15 +17,15 @@ import java.util.function.Supplier;
 /**
  * Fetches a report on the whole cluster, if possible from a node that reaches a majority: a cut-off node sees little.
  */
-final class MajorityReport {
+final class MajorityView {
     /** Short, because the other endpoints may well be down. */
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);
 
-    private MajorityReport() {}
+    private MajorityView() {}
 
     /** For a report that takes one call, which --timeout limits. */
     static <R> R fetch(CliCommand command, Function<AdminBlockingStub, R> request, Predicate<R> isFromMinority) {
-        return fetch(command, command.common()::timeout, admin -> request.apply(admin.get()), isFromMinority);
+        return fetch(command, command.settings()::timeout, admin -> request.apply(admin.get()), isFromMinority);
     }
 
     /**
@@ -40,15 +40,15 @@ final class MajorityReport {
             Supplier<Duration> timeout,
             Function<Supplier<AdminBlockingStub>, R> request,
             Predicate<R> isFromMinority) {
-        R first = request.apply(() -> admin(command.client(), timeout.get()));
-        List<Endpoint> endpoints = command.common().parsedEndpoints();
+        R first = request.apply(() -> Clients.admin(command.client(), timeout.get()));
+        List<Endpoint> endpoints = command.settings().parsedEndpoints();
         if (!isFromMinority.test(first) || endpoints.size() == 1) {
             return first;
         }
         return endpoints.stream()
                 .map(command::client)
                 .filter(client -> reachesMajority(client, Collections.min(List.of(PROBE_TIMEOUT, timeout.get()))))
-                .map(client -> request.apply(() -> admin(client, timeout.get())))
+                .map(client -> request.apply(() -> Clients.admin(client, timeout.get())))
                 .filter(isFromMinority.negate())
                 .findFirst()
                 .orElse(first);
@@ -56,7 +56,7 @@ final class MajorityReport {
 
     private static boolean reachesMajority(AittaClient client, Duration timeout) {
         try {
-            return admin(client, timeout)
+            return Clients.admin(client, timeout)
                     .listNodes(ListNodesRequest.getDefaultInstance())
                     .getMinorityWarning()
                     .isEmpty();
@@ -64,10 +64,6 @@ final class MajorityReport {
             // The first report already names the nodes that cannot be reached.
             return false;
         }
-    }
-
-    private static AdminBlockingStub admin(AittaClient client, Duration timeout) {
-        return client.admin().withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
     }
 
     /** Returns the warning of a minority as a paragraph to print before its report; empty if there is none. */

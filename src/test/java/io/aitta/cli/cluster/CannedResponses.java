@@ -11,8 +11,8 @@ import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
 
 /** Canned responses for tests about moves. */
-final class Replies {
-    private Replies() {}
+final class CannedResponses {
+    private CannedResponses() {}
 
     static Migration.Builder move(long id, String from, String to, MigrationPhase phase, int percent) {
         return Migration.newBuilder()

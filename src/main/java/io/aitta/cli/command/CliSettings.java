@@ -7,19 +7,19 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The values for options that a command line does not give.
+ * The values of the global options: those of a command line, or the defaults for it.
  *
  * @param endpoints nodes of the cluster, as text that is checked when it is first used
  */
-public record Defaults(String endpoints, ConnectionSecurity login, String table, Output output, Duration timeout) {
-    public static final String TABLE = "default";
+public record CliSettings(String endpoints, ConnectionSecurity security, String table, Output output, Duration timeout) {
+    public static final String DEFAULT_TABLE = "default";
 
-    public static Defaults of(Map<String, String> environment) {
+    public static CliSettings defaults(Map<String, String> environment) {
         String endpoints = environment.getOrDefault("AITTA_ENDPOINTS", "");
-        return new Defaults(
+        return new CliSettings(
                 endpoints.isBlank() ? "127.0.0.1:7400" : endpoints,
                 ConnectionSecurity.of(environment),
-                TABLE,
+                DEFAULT_TABLE,
                 Output.TEXT,
                 AittaClient.DEFAULT_DEADLINE);
     }

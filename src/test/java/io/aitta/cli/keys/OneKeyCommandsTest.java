@@ -273,8 +273,8 @@ class OneKeyCommandsTest extends SingleNodeFixture {
         assertThat(shell.run("table", "describe", "t").out()).contains("never        eventual       100B");
         assertThat(shell.run("-o", "json", "table", "alter", "t", "--default-consistency", "session")
                         .out())
-                .startsWith("{\"epoch\":" + epoch() + ",\"table\":{\"name\":\"t\"")
-                .contains("\"default_read_consistency\":\"session\"");
+                .startsWith("{\"epoch\":\"" + epoch() + "\",\"table\":{\"name\":\"t\"")
+                .contains("\"default_read_consistency\":\"READ_CONSISTENCY_SESSION\"");
         shell.run("table", "alter", "nosuch", "--default-ttl", "1s").fails(1, "(TABLE_NOT_FOUND)\n");
     }
 }

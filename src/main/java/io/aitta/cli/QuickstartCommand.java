@@ -166,7 +166,7 @@ final class QuickstartCommand extends CliCommand {
                 "-XX:+ExitOnOutOfMemoryError",
                 // If the common pool has only one thread, CompletableFuture starts a new thread for every asynchronous
                 // stage.
-                "-Djava.util.concurrent.ForkJoinPool.settings.parallelism=4"));
+                "-Djava.util.concurrent.ForkJoinPool.common.parallelism=4"));
         command.addAll(HugePages.option());
         archive.ifPresent(classes -> command.addAll(classes.jvmOptions(isFirst)));
         String javaOptions = io().environment().getOrDefault("AITTA_JAVA_OPTS", nodeOptions());

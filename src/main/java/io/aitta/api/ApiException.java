@@ -11,6 +11,8 @@ import io.aitta.node.security.AccessDenied;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CallError;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.KeyError;
 import java.util.HashMap;
 import java.util.Map;
@@ -32,7 +34,7 @@ public final class ApiException extends RuntimeException {
     private static final Logger LOG = LoggerFactory.getLogger(ApiException.class);
 
     private final Code code;
-    private final String reason;
+    private final ErrorReason reason;
     private final String message;
     private final transient Optional<String> field;
     private final int retryMillis;
@@ -47,7 +49,7 @@ public final class ApiException extends RuntimeException {
      */
     public ApiException(
             Code code,
-            String reason,
+            ErrorReason reason,
             String message,
             Optional<String> field,
             int retryMillis,
@@ -73,7 +75,7 @@ public final class ApiException extends RuntimeException {
             return known;
         }
         if (failure instanceof AccessDenied denied) {
-            return of(ErrorReason.valueOf(denied.reason().name()), denied.getMessage());
+            return of(denied.reason(), denied.getMessage());
         }
         if (failure instanceof PeerClosedStreamException || failure instanceof StreamTcpException) {
             return of(ErrorReason.MALFORMED_REQUEST, "the client closed the stream before its message was complete");
@@ -87,16 +89,23 @@ public final class ApiException extends RuntimeException {
 
     /** Converts a partition's rejection to an error of the API. */
     public static ApiException of(Rejection rejection) {
-        return of(ErrorReason.valueOf(rejection.reason().name()), rejection.message());
+        return of(rejection.reason(), rejection.message());
     }
 
     public static ApiException of(ErrorReason reason, String message) {
-        return new ApiException(reason.code, reason.name(), message, Optional.empty(), reason.retryMillis, Map.of());
+        return of(reason, Optional.empty(), message);
     }
 
     /** Returns the error for an invalid value in {@code field} of the request. */
     public static ApiException inField(ErrorReason reason, String field, String message) {
-        return new ApiException(reason.code, reason.name(), message, Optional.of(field), reason.retryMillis, Map.of());
+        return of(reason, Optional.of(field), message);
+    }
+
+    private static ApiException of(ErrorReason reason, Optional<String> field, String message) {
+        var options = reason.getValueDescriptor().getOptions();
+        int retryMillis = options.getExtension(ErrorsProto.retryMillis);
+        return new ApiException(
+                options.getExtension(ErrorsProto.statusCode), reason, message, field, retryMillis, Map.of());
     }
 
     /**
@@ -107,32 +116,22 @@ public final class ApiException extends RuntimeException {
         Map<String, String> metadata = rejected.getSessionsFromMillis() == 0
                 ? Map.of()
                 : Map.of("sessions_from_millis", Long.toString(rejected.getSessionsFromMillis()));
-        var known = ErrorReason.named(rejected.getReason());
-        return new ApiException(
-                known.map(reason -> reason.code).orElse(Code.FAILED_PRECONDITION),
-                rejected.getReason(),
-                rejected.getMessage(),
-                Optional.empty(),
-                known.map(reason -> reason.retryMillis).orElse(0),
-                metadata);
+        return of(rejected.getReason(), rejected.getMessage()).with(metadata);
     }
 
     /** Returns the error for a request that needs a value, while the key holds a hash. */
     public static ApiException wrongType() {
-        return rejectedByReplica(RejectedOutcome.newBuilder()
-                .setReason("WRONG_TYPE")
-                .setMessage("the key holds a hash, which only Redis clients can read")
-                .build());
+        return of(ErrorReason.WRONG_TYPE, "the key holds a hash, which only Redis clients can read");
     }
 
     /** Returns the error for an operation that may or may not have happened. */
     public static ApiException outcomeUnknown(String message, boolean deadlinePassed) {
         Code code = deadlinePassed ? Code.DEADLINE_EXCEEDED : Code.UNKNOWN;
-        return new ApiException(code, ErrorReason.OUTCOME_UNKNOWN.name(), message, Optional.empty(), 0, Map.of());
+        return new ApiException(code, ErrorReason.OUTCOME_UNKNOWN, message, Optional.empty(), 0, Map.of());
     }
 
     public boolean isOutcomeUnknown() {
-        return reason.equals(ErrorReason.OUTCOME_UNKNOWN.name());
+        return reason == ErrorReason.OUTCOME_UNKNOWN;
     }
 
     public ApiException with(String key, String value) {
@@ -171,7 +170,7 @@ public final class ApiException extends RuntimeException {
         return code;
     }
 
-    public String reason() {
+    public ErrorReason reason() {
         return reason;
     }
 
@@ -210,7 +209,7 @@ public final class ApiException extends RuntimeException {
                 .setMessage(message)
                 .addDetails(Any.pack(ErrorInfo.newBuilder()
                         .setDomain(DOMAIN)
-                        .setReason(reason)
+                        .setReason(reason.name())
                         .putAllMetadata(metadata)
                         .build()));
         field.ifPresent(name -> status.addDetails(Any.pack(BadRequest.newBuilder()
@@ -230,7 +229,7 @@ public final class ApiException extends RuntimeException {
     public KeyError toKeyError() {
         return KeyError.newBuilder()
                 .setKind(kind())
-                .setReason(reason)
+                .setReason(reason.name())
                 .setMessage(message)
                 .putAllMetadata(metadata)
                 .build();
@@ -240,7 +239,7 @@ public final class ApiException extends RuntimeException {
         var error = CallError.newBuilder()
                 .setCode(code.getNumber())
                 .setMessage(message)
-                .setReason(reason)
+                .setReason(reason.name())
                 .putAllMetadata(metadata);
         if (retryMillis > 0) {
             error.setRetryMillis(retryMillis);

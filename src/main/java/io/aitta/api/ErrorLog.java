@@ -31,7 +31,7 @@ final class ErrorLog {
                 .addKeyValue("operation", context.operation.name())
                 .addKeyValue("table", context.table())
                 .addKeyValue("code", problem.code().name())
-                .addKeyValue("reason", problem.reason())
+                .addKeyValue("reason", problem.reason().name())
                 .addKeyValue("millis", nanos / 1e6);
         if (!trace.isEmpty()) {
             line = line.addKeyValue("trace_id", trace);

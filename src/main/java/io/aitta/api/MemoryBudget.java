@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;

@@ -59,9 +59,9 @@ public final class RequestRecorder {
     public void failed(RequestContext context, ApiException problem) {
         long nanos = System.nanoTime() - context.begunNanos;
         Outcome outcome = outcome(problem);
-        metrics.responded(problem.reason());
+        metrics.responded(problem.reason().name());
         problems.log(context, problem, outcome, nanos);
-        ended(context, outcome, problem.reason(), nanos);
+        ended(context, outcome, problem.reason().name(), nanos);
     }
 
     /** Counts a stream that has closed. Its duration is not measured, because the client decides it. */
@@ -71,7 +71,7 @@ public final class RequestRecorder {
 
     public void streamFailed(RequestContext context, ApiException problem) {
         Outcome outcome = outcome(problem);
-        metrics.responded(problem.reason());
+        metrics.responded(problem.reason().name());
         problems.log(context, problem, outcome, System.nanoTime() - context.begunNanos);
         context.operation.streamEnded(outcome);
     }

@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.util.regex.Pattern;

@@ -232,9 +232,9 @@ final class Cli implements AutoCloseable {
         if (e instanceof AittaException failure) {
             String hint =
                     switch (failure.reason()) {
-                        case "UNREACHABLE" ->
+                        case UNREACHABLE ->
                             "; start it, or give other nodes with --endpoints; 'aitta quickstart' starts a cluster to try out";
-                        case "NO_TOKEN" -> "; give your token file with --token-file";
+                        case NO_TOKEN -> "; give your token file with --token-file";
                         default -> "";
                     };
             return fail(command, ExitStatus.of(failure), CommandException.describe(failure) + hint);

@@ -1,6 +1,7 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.Map;
@@ -16,11 +17,11 @@ import java.util.concurrent.ExecutionException;
 public abstract sealed class AittaException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    private final String reason;
+    private final ErrorReason reason;
     /** Null: a retry does not help. */
     private final transient Duration retryAfter;
 
-    private AittaException(String reason, String message, Duration retryAfter, Throwable cause) {
+    private AittaException(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
         super(message, cause);
         this.reason = reason;
         this.retryAfter = retryAfter;
@@ -40,8 +41,8 @@ public abstract sealed class AittaException extends RuntimeException {
         return cause instanceof AittaException known ? known : new OutcomeUnknown("the client failed: " + cause, cause);
     }
 
-    /** A stable word for programs, such as TABLE_NOT_FOUND. The message is for people. */
-    public final String reason() {
+    /** The reason, for programs; UNRECOGNIZED if the node is newer than this client. The message is for people. */
+    public final ErrorReason reason() {
         return reason;
     }
 
@@ -87,7 +88,7 @@ public abstract sealed class AittaException extends RuntimeException {
          */
         public Rejected(
                 Kind kind,
-                String reason,
+                ErrorReason reason,
                 String message,
                 Duration retryAfter,
                 Map<String, String> metadata,
@@ -98,7 +99,7 @@ public abstract sealed class AittaException extends RuntimeException {
         }
 
         /** A rejection after which a retry does not help. */
-        public Rejected(Kind kind, String reason, String message) {
+        public Rejected(Kind kind, ErrorReason reason, String message) {
             this(kind, reason, message, null, Map.of(), null);
         }
 
@@ -125,7 +126,7 @@ public abstract sealed class AittaException extends RuntimeException {
          * succeeded.
          */
         boolean isForGood() {
-            return kind == Kind.BAD_INPUT && !reason().equals("VALUE_TOO_LARGE");
+            return kind == Kind.BAD_INPUT && reason() != ErrorReason.VALUE_TOO_LARGE;
         }
 
         /** After TOKEN_EXPIRED: the oldest token from which a watch can resume. Otherwise empty. */
@@ -152,11 +153,11 @@ public abstract sealed class AittaException extends RuntimeException {
          * @param retryAfter the shortest pause before a retry; null: none
          * @param cause null: there is none
          */
-        public Unavailable(String reason, String message, Duration retryAfter, Throwable cause) {
+        public Unavailable(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
             super(reason, message, retryAfter == null ? Duration.ZERO : retryAfter, cause);
         }
 
-        public Unavailable(String reason, String message) {
+        public Unavailable(ErrorReason reason, String message) {
             this(reason, message, Duration.ZERO, null);
         }
     }
@@ -167,7 +168,7 @@ public abstract sealed class AittaException extends RuntimeException {
 
         /** @param cause null: there is none */
         public OutcomeUnknown(String message, Throwable cause) {
-            super("OUTCOME_UNKNOWN", message, Duration.ZERO, cause);
+            super(ErrorReason.OUTCOME_UNKNOWN, message, Duration.ZERO, cause);
         }
 
         public OutcomeUnknown(String message) {

@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
@@ -22,7 +23,7 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
     }
 
     /** A call whose arguments are wrong: nothing was sent. */
-    static <T> AittaFuture<T> rejected(String reason, String message) {
+    static <T> AittaFuture<T> rejected(ErrorReason reason, String message) {
         var future = new AittaFuture<T>();
         future.completeExceptionally(new Rejected(Rejected.Kind.BAD_INPUT, reason, message));
         return future;

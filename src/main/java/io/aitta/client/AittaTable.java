@@ -5,6 +5,7 @@ import io.aitta.proto.v1.AppendRequest;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExpireRequest;
 import io.aitta.proto.v1.FlushRequest;
@@ -198,7 +199,7 @@ public final class AittaTable {
      */
     public AittaFuture<Boolean> expire(ByteString key, Duration timeToLive) {
         if (timeToLive.isZero() || timeToLive.isNegative()) {
-            return AittaFuture.rejected("BAD_TIME_TO_LIVE", "a time to live must be above zero, not " + timeToLive);
+            return AittaFuture.rejected(ErrorReason.BAD_TIME_TO_LIVE, "a time to live must be above zero, not " + timeToLive);
         }
         var request =
                 ExpireRequest.newBuilder().setKey(key).setTimeToLiveMillis(Millis.of("a time to live", timeToLive));
@@ -279,7 +280,7 @@ public final class AittaTable {
 
     /**
      * Checks conditions and then does one of two lists of operations: all of them or none, isolated from other calls.
-     * Rejected with KEYS_NOT_TOGETHER if the keys do not belong to one partition.
+     * Rejected with CROSS_PARTITION if the keys do not belong to one partition.
      */
     public AittaFuture<TransactionResult> transaction(Transaction transaction) {
         var request = transaction.request();

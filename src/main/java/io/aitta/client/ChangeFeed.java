@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
@@ -145,7 +146,7 @@ public final class ChangeFeed implements AutoCloseable {
                     wait(left);
                 } catch (InterruptedException e) {
                     Thread.currentThread().interrupt();
-                    throw new Unavailable("INTERRUPTED", "interrupted while waiting for changes");
+                    throw new Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for changes");
                 }
             }
             change = batches.peek().changes.poll();
@@ -222,7 +223,7 @@ public final class ChangeFeed implements AutoCloseable {
     @Override
     public void close() {
         stream.close();
-        fail(new Unavailable("FEED_CLOSED", "the feed is closed"));
+        fail(new Unavailable(ErrorReason.FEED_CLOSED, "the feed is closed"));
     }
 
     private void fail(AittaException why) {
@@ -292,7 +293,7 @@ public final class ChangeFeed implements AutoCloseable {
 
         @Override
         public void closed() {
-            fail(new Unavailable("CLIENT_CLOSED", "the client is closed"));
+            fail(new Unavailable(ErrorReason.CLIENT_CLOSED, "the client is closed"));
         }
     }
 }

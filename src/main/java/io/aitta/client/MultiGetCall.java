@@ -3,6 +3,7 @@ package io.aitta.client;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.common.KeyHash;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.MultiGetResponse;
@@ -44,7 +45,7 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     Optional<AittaException> absorb(MultiGetResponse reply, boolean doubted) {
         if (reply.getReadsCount() != wanted.length) {
             throw new Unavailable(
-                    "BAD_RESPONSE", reply.getReadsCount() + " results for a request for " + wanted.length + " keys");
+                    ErrorReason.BAD_RESPONSE, reply.getReadsCount() + " results for a request for " + wanted.length + " keys");
         }
         for (int i = 0; i < wanted.length; i++) {
             outcomes[wanted[i]] = Results.outcome(reply.getReads(i));

@@ -5,6 +5,7 @@ import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.grpc.ClientCall;
 import java.time.Duration;
@@ -71,11 +72,11 @@ public final class PartitionStream implements AutoCloseable {
             arrival = arrivals.poll(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Unavailable("INTERRUPTED", "interrupted while waiting for a partition");
+            throw new Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for a partition");
         }
         if (arrival == null) {
             router.stats().failed(node);
-            throw new Unavailable("DEADLINE_EXCEEDED", node + " sent nothing for " + timeout.toMillis() + " ms");
+            throw new Unavailable(ErrorReason.DEADLINE_EXCEEDED, node + " sent nothing for " + timeout.toMillis() + " ms");
         }
         if (arrival.end() != null) {
             if (!(arrival.end() instanceof AittaException.Rejected)) {

@@ -6,6 +6,7 @@ import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTimeRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.KvGrpc;
@@ -45,7 +46,7 @@ final class RetryingInvoker {
     /** With less time left there is no further attempt. It would time out and hide the error of the attempt before. */
     private static final long MIN_TIME_LEFT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    private static final Set<String> NODE_IS_GONE = Set.of("UNREACHABLE", "STOPPING", "DISK_STALLED");
+    private static final Set<ErrorReason> NODE_IS_GONE = Set.of(ErrorReason.UNREACHABLE, ErrorReason.STOPPING, ErrorReason.DISK_STALLED);
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
 
     private final Transport transport;
@@ -231,7 +232,7 @@ final class RetryingInvoker {
 
         void next() {
             if (closed) {
-                abort(new Unavailable("CLIENT_CLOSED", "the client is closed"));
+                abort(new Unavailable(ErrorReason.CLIENT_CLOSED, "the client is closed"));
             } else if (call.ticket == null || call.ticket.start().isKnown()) {
                 send();
             } else {
@@ -247,7 +248,7 @@ final class RetryingInvoker {
                 if (failure == null) {
                     send();
                 } else if (failure instanceof TimeoutException) {
-                    abort(new Unavailable("DEADLINE_EXCEEDED", "no node responded in time; the write was not sent"));
+                    abort(new Unavailable(ErrorReason.DEADLINE_EXCEEDED, "no node responded in time; the write was not sent"));
                 } else if (fetches) {
                     abort(AittaException.of(failure));
                 } else {
@@ -335,7 +336,7 @@ final class RetryingInvoker {
         }
 
         private void failed(Endpoint node, AittaException error) {
-            boolean silent = error instanceof OutcomeUnknown || error.reason().equals("DEADLINE_EXCEEDED");
+            boolean silent = error instanceof OutcomeUnknown || error.reason() == ErrorReason.DEADLINE_EXCEEDED;
             if (silent || isGone(error)) {
                 router.stats().failed(node);
             }
@@ -367,7 +368,7 @@ final class RetryingInvoker {
                             backoffMillis(FIRST_BACKOFF_MILLIS, LAST_BACKOFF_MILLIS, tries - 1));
             long left = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(delay);
             // The budget protects a cluster in trouble. A session is full when this client sends more than it holds.
-            boolean isFree = elsewhere || error.reason().equals(Sessions.FULL);
+            boolean isFree = elsewhere || error.reason() == ErrorReason.SESSION_FULL;
             if (left < MIN_TIME_LEFT_NANOS || !isFree && !budget.take(System.nanoTime())) {
                 abort(error);
                 return;

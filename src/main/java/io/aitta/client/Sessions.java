@@ -3,6 +3,7 @@ package io.aitta.client;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Session;
 import java.security.SecureRandom;
 import java.util.Set;
@@ -14,8 +15,7 @@ import java.util.TreeSet;
  * machine's wall clock does not matter. Thread-safe.
  */
 final class Sessions {
-    private static final Set<String> REJECTED = Set.of("SESSION_EXPIRED", "SESSION_AHEAD");
-    static final String FULL = "SESSION_FULL";
+    private static final Set<ErrorReason> REJECTED = Set.of(ErrorReason.SESSION_EXPIRED, ErrorReason.SESSION_AHEAD);
 
     private WriteSession current = new WriteSession(0);
 
@@ -72,7 +72,7 @@ final class Sessions {
                 replace(session, rejected.sessionsFromMillis());
                 return true;
             }
-            boolean staysFull = !renewed && error.reason().equals(FULL) && session.oldest() == acknowledgedBelow;
+            boolean staysFull = !renewed && error.reason() == ErrorReason.SESSION_FULL && session.oldest() == acknowledgedBelow;
             if (staysFull) {
                 replace(session, 0);
             }

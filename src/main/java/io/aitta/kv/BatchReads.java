@@ -6,6 +6,7 @@ import io.aitta.kv.KvReader.Expiring;
 import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -176,7 +177,7 @@ final class BatchReads {
     void requireFewFieldBytes() throws Rejected {
         if (fieldBytes - fieldBytesBefore > SizeLimits.ENTRY_READS) {
             throw new Rejected(
-                    RejectionReason.REQUEST_TOO_LARGE,
+                    ErrorReason.REQUEST_TOO_LARGE,
                     "the request would read more than " + SizeLimits.ENTRY_READS + " bytes of fields; divide it");
         }
     }
@@ -191,7 +192,7 @@ final class BatchReads {
         long bytes = 2 * fields * key.size();
         if (bytes > 0 && fieldBytes - fieldBytesBefore + bytes > SizeLimits.ENTRY_READS) {
             throw new Rejected(
-                    RejectionReason.REQUEST_TOO_LARGE,
+                    ErrorReason.REQUEST_TOO_LARGE,
                     fields + " fields are too many for one request with a key of " + key.size()
                             + " bytes; divide it, or use a shorter key");
         }
@@ -215,12 +216,12 @@ final class BatchReads {
         }
         if (bytes > SizeLimits.ENTRY_READS) {
             throw new Rejected(
-                    RejectionReason.REQUEST_TOO_LARGE,
+                    ErrorReason.REQUEST_TOO_LARGE,
                     "the transaction needs values of " + bytes + " bytes, but at most " + SizeLimits.ENTRY_READS
                             + " are allowed; divide it");
         }
         throw new Rejected(
-                RejectionReason.OVERLOADED,
+                ErrorReason.OVERLOADED,
                 "operations in the same log entry need values of more than " + SizeLimits.ENTRY_READS
                         + " bytes; try again");
     }

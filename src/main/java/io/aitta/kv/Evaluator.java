@@ -8,6 +8,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -91,7 +92,7 @@ public final class Evaluator {
         try {
             decoded = Batches.decode(batch);
         } catch (InvalidProtocolBufferException e) {
-            var rejected = RejectionReason.MALFORMED_OPERATION.outcome("the batch does not decode");
+            var rejected = Rejected.outcome(ErrorReason.MALFORMED_OPERATION, "the batch does not decode");
             return new WriteSet(timestampMillis, revision, 0, new BatchReads(reader, timestampMillis))
                     .effects(List.of(rejected.toByteArray()));
         }
@@ -116,8 +117,7 @@ public final class Evaluator {
 
     private byte[] outcomeOf(Optional<Operation> maybe) {
         if (maybe.isEmpty()) {
-            return RejectionReason.MALFORMED_OPERATION
-                    .outcome("the operation does not decode, or lacks its kind, a key or a condition's kind")
+            return Rejected.outcome(ErrorReason.MALFORMED_OPERATION, "the operation does not decode, or lacks its kind, a key or a condition's kind")
                     .toByteArray();
         }
         var operation = maybe.get();
@@ -139,11 +139,11 @@ public final class Evaluator {
 
     private Outcome apply(Operation operation) {
         if (writeSet.changedBytes() > SizeLimits.ENTRY_CHANGES) {
-            return RejectionReason.OVERLOADED.outcome("earlier writes in the same log entry have changed "
+            return Rejected.outcome(ErrorReason.OVERLOADED, "earlier writes in the same log entry have changed "
                     + writeSet.changedBytes() + " bytes; try again");
         }
         if (writeSet.reads().fieldBytes() > SizeLimits.ENTRY_READS) {
-            return RejectionReason.OVERLOADED.outcome("earlier operations in the same log entry have read "
+            return Rejected.outcome(ErrorReason.OVERLOADED, "earlier operations in the same log entry have read "
                     + writeSet.reads().fieldBytes() + " bytes of fields; try again");
         }
         var outcome = operations.apply(operation);

@@ -17,6 +17,7 @@ import io.aitta.proto.record.v1.KeyMoveOperation;
 import io.aitta.proto.record.v1.KeyMoveOutcome;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -39,14 +40,14 @@ final class KeyWrites {
      */
     static Optional<ByteString> valueOf(Optional<StoredValue> current) throws Rejected {
         if (current.isPresent() && current.get().getFields() > 0) {
-            throw new Rejected(RejectionReason.WRONG_TYPE, "the key holds a hash, and this needs a value");
+            throw new Rejected(ErrorReason.WRONG_TYPE, "the key holds a hash, and this needs a value");
         }
         return current.map(StoredValue::getValue);
     }
 
     private static long fieldsOf(Optional<StoredValue> current) throws Rejected {
         if (current.isPresent() && current.get().getFields() == 0) {
-            throw new Rejected(RejectionReason.WRONG_TYPE, "the key holds a value, and this needs a hash");
+            throw new Rejected(ErrorReason.WRONG_TYPE, "the key holds a value, and this needs a hash");
         }
         return current.map(StoredValue::getFields).orElse(0L);
     }
@@ -74,7 +75,7 @@ final class KeyWrites {
         long end = offset + append.getValue().size();
         if (Long.compareUnsigned(offset, most) > 0 || Long.compareUnsigned(end, most) > 0) {
             throw new Rejected(
-                    RejectionReason.VALUE_TOO_LARGE,
+                    ErrorReason.VALUE_TOO_LARGE,
                     "the value has " + old.size() + " bytes and would have " + Long.toUnsignedString(end)
                             + "; a value has at most " + Long.toUnsignedString(most));
         }
@@ -131,7 +132,7 @@ final class KeyWrites {
         if (current.isPresent()) {
             number = Decimal.parse(current.get())
                     .orElseThrow(() -> new Rejected(
-                            RejectionReason.NOT_A_NUMBER,
+                            ErrorReason.NOT_A_NUMBER,
                             "the value is no number: an optional '-' and decimal digits, from " + Long.MIN_VALUE
                                     + " to " + Long.MAX_VALUE));
         }
@@ -139,7 +140,7 @@ final class KeyWrites {
         // Both numbers have the same sign, and the sum has the other one.
         if (((number ^ sum) & (amount ^ sum)) < 0) {
             throw new Rejected(
-                    RejectionReason.OVERFLOW,
+                    ErrorReason.OVERFLOW,
                     "the value is " + number + "; adding " + amount + " leaves the range from " + Long.MIN_VALUE
                             + " to " + Long.MAX_VALUE);
         }
@@ -151,14 +152,14 @@ final class KeyWrites {
         return Decimal.rounded(number.add(fraction(amount, "the number to add")))
                 .map(Decimal::format)
                 .orElseThrow(() -> new Rejected(
-                        RejectionReason.OVERFLOW,
+                        ErrorReason.OVERFLOW,
                         "the sum would have more than " + Decimal.MAX_WHOLE_DIGITS + " digits before the point"));
     }
 
     private static BigDecimal fraction(ByteString text, String what) throws Rejected {
         return Decimal.parseFraction(text)
                 .orElseThrow(() -> new Rejected(
-                        RejectionReason.NOT_A_NUMBER,
+                        ErrorReason.NOT_A_NUMBER,
                         what + " is no decimal number such as -1.5 or 2e3 with at most " + Decimal.MAX_WHOLE_DIGITS
                                 + " digits before the point"));
     }
@@ -282,7 +283,7 @@ final class KeyWrites {
     private static void requireFitting(long fieldBytes) throws Rejected {
         if (fieldBytes > SizeLimits.TRANSACTION_CHANGES) {
             throw new Rejected(
-                    RejectionReason.REQUEST_TOO_LARGE,
+                    ErrorReason.REQUEST_TOO_LARGE,
                     "the fields have more than " + SizeLimits.TRANSACTION_CHANGES
                             + " bytes, too many to be moved, copied or removed by one operation");
         }

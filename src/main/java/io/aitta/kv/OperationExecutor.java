@@ -13,6 +13,7 @@ import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.SetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 
 /** Applies one operation, by itself or as part of a transaction. */
 final class OperationExecutor {
@@ -116,7 +117,7 @@ final class OperationExecutor {
                 .orElse(GetOutcome.getDefaultInstance());
         if (outcome.getSerializedSize() > TransactionExecutor.MAX_RESULT_BYTES) {
             throw new Rejected(
-                    RejectionReason.RESPONSE_TOO_LARGE,
+                    ErrorReason.RESPONSE_TOO_LARGE,
                     "the fields have more than " + TransactionExecutor.MAX_RESULT_BYTES + " bytes; get fewer");
         }
         return outcome;

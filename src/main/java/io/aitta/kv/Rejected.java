@@ -1,6 +1,8 @@
 package io.aitta.kv;
 
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RejectedOutcome;
+import io.aitta.proto.v1.ErrorReason;
 
 /**
  * Thrown if an operation cannot be applied to the current state, before any of its changes are kept. It has no stack
@@ -9,9 +11,9 @@ import io.aitta.proto.record.v1.Outcome;
 final class Rejected extends Exception {
     private static final long serialVersionUID = 1L;
 
-    private final RejectionReason reason;
+    private final ErrorReason reason;
 
-    Rejected(RejectionReason reason, String message) {
+    Rejected(ErrorReason reason, String message) {
         super(message, null, false, false);
         this.reason = reason;
     }
@@ -22,6 +24,13 @@ final class Rejected extends Exception {
     }
 
     Outcome outcome() {
-        return reason.outcome(getMessage());
+        return outcome(reason, getMessage());
+    }
+
+    /** The outcome of an operation that was not applied. It changes nothing, so a session never remembers it. */
+    static Outcome outcome(ErrorReason reason, String message) {
+        return Outcome.newBuilder()
+                .setRejected(RejectedOutcome.newBuilder().setReason(reason).setMessage(message))
+                .build();
     }
 }

@@ -7,6 +7,7 @@ import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.RememberedOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.StoredSession;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -22,12 +23,12 @@ import java.util.TreeSet;
  * so it depends only on the stamps and the timestamps of batches.
  *
  * <p>Promise: an operation with a stamp is applied at most once, for ever, although memory is bounded. An operation
- * that may have been applied and forgotten is rejected ({@link RejectionReason#SESSION_EXPIRED}). Outcomes are
+ * that may have been applied and forgotten is rejected ({@link ErrorReason#SESSION_EXPIRED}). Outcomes are
  * forgotten or rejected as follows:
  * <ul>
  *   <li>The client acknowledged: sequences below its watermark are rejected. The watermark is kept with the session.
  *   <li>A session has {@link Limits#outcomesPerSession()} unacknowledged outcomes, or {@link Limits#bytesPerSession()}
- *       of them: none is forgotten, the next operation is rejected ({@link RejectionReason#SESSION_FULL}) until the
+ *       of them: none is forgotten, the next operation is rejected ({@link ErrorReason#SESSION_FULL}) until the
  *       client acknowledges. Capacity is reserved for the first unacknowledged sequence, because the client cannot
  *       acknowledge later ones before it.
  *   <li>A session was not used for {@link #MAX_UNUSED_MILLIS}, or there are too many sessions, outcomes or bytes of
@@ -150,8 +151,7 @@ public final class SessionTable {
             return hasCapacity(session, stamp) ? Optional.empty() : Optional.of(full());
         }
         if (known.getKeysChecksum() != keysChecksum) {
-            return Optional.of(RejectionReason.SESSION_REUSED
-                    .outcome("sequence " + stamp.getSequence() + ", item " + stamp.getItem()
+            return Optional.of(Rejected.outcome(ErrorReason.SESSION_REUSED, "sequence " + stamp.getSequence() + ", item " + stamp.getItem()
                             + " was used for other keys; every operation needs its own")
                     .toByteArray());
         }
@@ -169,8 +169,7 @@ public final class SessionTable {
     }
 
     private byte[] full() {
-        return RejectionReason.SESSION_FULL
-                .outcome("the session has " + limits.outcomesPerSession
+        return Rejected.outcome(ErrorReason.SESSION_FULL, "the session has " + limits.outcomesPerSession
                         + " unacknowledged outcomes in this partition, or " + limits.bytesPerSession
                         + " bytes of them; raise acknowledged_below")
                 .toByteArray();
@@ -209,13 +208,13 @@ public final class SessionTable {
                 || idBytes > MAX_CLIENT_ID_BYTES
                 || stamp.getSequence() < 1
                 || stamp.getAcknowledgedBelow() < 0) {
-            return Optional.of(RejectionReason.INVALID_SESSION.outcome("a session needs a client id of 1 to "
+            return Optional.of(Rejected.outcome(ErrorReason.INVALID_SESSION, "a session needs a client id of 1 to "
                     + MAX_CLIENT_ID_BYTES + " bytes (16 random ones) and a sequence from 1"));
         }
         if (stamp.getStartedMillis() < 0
                 || stamp.getStartedMillis() > Math.max(floorMillis, timestampMillis + MAX_AHEAD_MILLIS)) {
             return rejectSession(
-                    RejectionReason.SESSION_AHEAD,
+                    ErrorReason.SESSION_AHEAD,
                     "the session's start time is " + Long.toUnsignedString(stamp.getStartedMillis()) + " ms, but it is "
                             + timestampMillis + " ms now; begin a new session with a start time from GetTime",
                     timestampMillis);
@@ -223,14 +222,14 @@ public final class SessionTable {
         var session = sessions.get(stamp.getClientId());
         if (session == null && stamp.getStartedMillis() < floorMillis) {
             return rejectSession(
-                    RejectionReason.SESSION_EXPIRED,
+                    ErrorReason.SESSION_EXPIRED,
                     "the session may have been forgotten; begin a new one under a new client id",
                     timestampMillis);
         }
         long acknowledgedBelow = session == null ? 0 : session.acknowledgedBelow;
         if (stamp.getSequence() < Math.max(acknowledgedBelow, stamp.getAcknowledgedBelow())) {
             return rejectSession(
-                    RejectionReason.SESSION_EXPIRED,
+                    ErrorReason.SESSION_EXPIRED,
                     "the client has acknowledged sequence " + stamp.getSequence() + ", and its outcome was forgotten",
                     timestampMillis);
         }
@@ -238,10 +237,12 @@ public final class SessionTable {
     }
 
     /** Names the current time and not just the floor, so that other partitions accept the client's next session too. */
-    private Optional<Outcome> rejectSession(RejectionReason reason, String message, long timestampMillis) {
-        return Optional.of(reason.outcome(RejectedOutcome.newBuilder()
+    private Optional<Outcome> rejectSession(ErrorReason reason, String message, long timestampMillis) {
+        var rejected = RejectedOutcome.newBuilder()
+                .setReason(reason)
                 .setMessage(message)
-                .setSessionsFromMillis(Math.max(floorMillis, timestampMillis))));
+                .setSessionsFromMillis(Math.max(floorMillis, timestampMillis));
+        return Optional.of(Outcome.newBuilder().setRejected(rejected).build());
     }
 
     private void use(Session session, SessionStamp stamp, long timestampMillis) {

@@ -5,6 +5,7 @@ import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 
 /**
@@ -80,13 +81,13 @@ final class TransactionExecutor {
         resultBytes += moreResultBytes;
         if (resultBytes > MAX_RESULT_BYTES) {
             throw new Rejected(
-                    RejectionReason.RESPONSE_TOO_LARGE,
+                    ErrorReason.RESPONSE_TOO_LARGE,
                     "the results of the transaction have more than " + MAX_RESULT_BYTES + " bytes; get less");
         }
         writeSet.reads().requireFewFieldBytes();
         if (writeSet.changedBytesSinceBegin() > SizeLimits.TRANSACTION_CHANGES) {
             throw new Rejected(
-                    RejectionReason.REQUEST_TOO_LARGE,
+                    ErrorReason.REQUEST_TOO_LARGE,
                     "the transaction would write more than " + SizeLimits.TRANSACTION_CHANGES
                             + " bytes, each value counted as often as it changes; divide it");
         }

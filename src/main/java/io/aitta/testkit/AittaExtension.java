@@ -9,6 +9,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Role;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
@@ -183,7 +184,7 @@ public final class AittaExtension
                     .dropTable(DropTableRequest.newBuilder().setName(table).build());
         } catch (AittaException failure) {
             // The test may have dropped it.
-            if (!failure.reason().equals("TABLE_NOT_FOUND")) {
+            if (failure.reason() != ErrorReason.TABLE_NOT_FOUND) {
                 throw failure;
             }
         }

@@ -2,6 +2,7 @@ package io.aitta.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyError;
 import org.apache.pekko.stream.StreamTcpException;
 import org.junit.jupiter.api.Test;

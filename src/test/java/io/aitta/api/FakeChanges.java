@@ -3,11 +3,11 @@ package io.aitta.api;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore.Changed;
 import io.aitta.storage.rocksdb.ReplicaStore.Changes;
 import java.util.ArrayList;
@@ -74,7 +74,7 @@ public final class FakeChanges implements ChangeAccess {
                 .clear();
     }
 
-    public synchronized void rejectAll(Reason reason) {
+    public synchronized void rejectAll(ErrorReason reason) {
         var all = List.copyOf(waiting.values());
         waiting.clear();
         all.forEach(request -> request.then().accept(new Response.Rejected(new Rejection(reason, "told to"))));

@@ -8,12 +8,12 @@ import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -102,7 +102,7 @@ public final class FakeScans {
         String snapshot = query.snapshot();
         if (!snapshot.isEmpty() && !copies.containsKey(snapshot)) {
             if (!query.relaxed()) {
-                return new Rejection(Reason.SCAN_EXPIRED, "the moment is gone");
+                return new Rejection(ErrorReason.SCAN_EXPIRED, "the moment is gone");
             }
             snapshot = "";
         }

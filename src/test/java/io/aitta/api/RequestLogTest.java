@@ -14,11 +14,11 @@ import ch.qos.logback.core.read.ListAppender;
 import com.google.rpc.ErrorInfo;
 import io.aitta.node.metrics.SlowRequest;
 import io.aitta.node.metrics.WriteStages;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
@@ -81,7 +81,7 @@ class RequestLogTest {
 
     private void rejectWrites() {
         open.partitions.onWrite = (partition, operation) ->
-                CompletableFuture.completedFuture(new Rejection(Reason.NO_QUORUM, "too few voters"));
+                CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "too few voters"));
     }
 
     @Test

@@ -8,6 +8,7 @@ import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
+import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.HttpProto;
 import io.aitta.proto.v1.KvProto;
 import io.aitta.proto.v1.OptionsProto;
@@ -32,14 +33,16 @@ class ProtoStyleTest {
             KvProto.getDescriptor(),
             AdminProto.getDescriptor(),
             BackupProto.getDescriptor(),
+            ErrorsProto.getDescriptor(),
             HttpProto.getDescriptor(),
             OptionsProto.getDescriptor());
 
-    /** Services and responses keep the short names that the methods share. */
+    /** Services and responses keep the short names that the methods share. Error reasons are sent by name. */
     private static final String RULES =
             """
             {"version": "v2", "breaking": {"use": ["FILE"]}, "lint": {"use": ["STANDARD"], "except": ["SERVICE_SUFFIX",
-              "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME", "RPC_REQUEST_RESPONSE_UNIQUE"]}}
+              "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME", "RPC_REQUEST_RESPONSE_UNIQUE"],
+              "ignore_only": {"ENUM_VALUE_PREFIX": ["aitta/v1/errors.proto"]}}}
             """;
 
     /**

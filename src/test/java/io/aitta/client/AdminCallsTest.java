@@ -13,6 +13,7 @@ import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.RemoveNodeRequest;
@@ -124,7 +125,7 @@ class AdminCallsTest extends SingleNodeFixture {
         var request = GetTopologyRequest.newBuilder().setEpoch(epoch() + 99).build();
         assertThatThrownBy(() -> client.admin().getTopology(request))
                 .isInstanceOfSatisfying(
-                        Rejected.class, rejected -> assertThat(rejected.reason()).isEqualTo("EPOCH_NOT_FOUND"));
+                        Rejected.class, rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.EPOCH_NOT_FOUND));
     }
 
     @Test

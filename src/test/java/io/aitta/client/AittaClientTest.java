@@ -15,6 +15,7 @@ import io.aitta.client.transport.GrpcProxy.Received;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FlushRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -145,7 +146,7 @@ class AittaClientTest extends SingleNodeFixture {
         var missing = client.table("nosuch");
         var rejection =
                 catchThrowableOfType(Rejected.class, () -> missing.get(utf8("a")).await());
-        assertThat(rejection.reason()).isEqualTo("TABLE_NOT_FOUND");
+        assertThat(rejection.reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         assertThat(rejection.kind()).isEqualTo(Rejected.Kind.NOT_FOUND);
         assertThat(rejection).hasMessageContaining("no table 'nosuch'");
         assertThat(proxy.received()).hasSize(1);
@@ -183,7 +184,7 @@ class AittaClientTest extends SingleNodeFixture {
                 .isInstanceOf(Unavailable.class)
                 .hasMessageContaining("too few voters")
                 .extracting("reason")
-                .isEqualTo("NO_QUORUM");
+                .isEqualTo(ErrorReason.NO_QUORUM);
         assertThat(proxy.received(SetRequest.class)).hasSize(4);
     }
 
@@ -426,7 +427,7 @@ class AittaClientTest extends SingleNodeFixture {
         var keys = Transaction.of(Operation.delete(utf8("a")), Operation.delete(utf8("b")));
         var rejected = catchThrowableOfType(
                 Rejected.class, () -> createTable("t", 4).transaction(keys).await());
-        assertThat(rejected.reason()).isEqualTo("KEYS_NOT_TOGETHER");
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.CROSS_PARTITION);
         assertThat(rejected.metadata())
                 .containsAllEntriesOf(Map.of("key_0", "a", "key_1", "b", "partition_0", "3", "partition_1", "0"));
     }

@@ -7,6 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.Eventually;
 import io.aitta.client.transport.GrpcProxy;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.WatchResponse;
 import io.grpc.Status;
 import java.time.Duration;
@@ -180,7 +181,7 @@ class ChangeFeedTest extends SingleNodeFixture {
                 assertThatThrownBy(() -> get(late.next())).hasCause(failure.get());
             }
         });
-        assertThat(failure.get().reason()).isEqualTo("TOKEN_EXPIRED");
+        assertThat(failure.get().reason()).isEqualTo(ErrorReason.TOKEN_EXPIRED);
         assertThat(firstChangeAfter(failure.get().oldestToken()).version()).isStrictlyBetween(1L, (long) writes);
     }
 
@@ -189,7 +190,7 @@ class ChangeFeedTest extends SingleNodeFixture {
         try (var feed = table.watch(WatchTarget.table(), oldest)) {
             return feed.take();
         } catch (AittaException.Rejected expired) {
-            assertThat(expired.reason()).isEqualTo("TOKEN_EXPIRED");
+            assertThat(expired.reason()).isEqualTo(ErrorReason.TOKEN_EXPIRED);
             assertThat(expired.oldestToken()).isNotEqualTo(oldest);
             return firstChangeAfter(expired.oldestToken());
         }
@@ -230,7 +231,7 @@ class ChangeFeedTest extends SingleNodeFixture {
         feed.close();
         assertThatThrownBy(() -> get(end)).cause().isInstanceOfSatisfying(AittaException.class, closed -> assertThat(
                         closed.reason())
-                .isEqualTo("FEED_CLOSED"));
+                .isEqualTo(ErrorReason.FEED_CLOSED));
     }
 
     @Test

@@ -8,6 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.client.transport.GrpcProxy;
 import io.aitta.proto.v1.DeleteRangeRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ScanRequest;
 import io.grpc.Status;
 import java.util.ArrayList;
@@ -99,7 +100,7 @@ class ScanClientTest extends SingleNodeFixture {
         var expired = catchThrowableOfType(
                 AittaException.Rejected.class, () -> table.scanPage(KeyRange.all(), PAGES_OF_TEN, first.cursor())
                         .await());
-        assertThat(expired.reason()).isEqualTo("SCAN_EXPIRED");
+        assertThat(expired.reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
         assertThat(first.isLast()).isFalse();
         var second = table.scanPage(KeyRange.all(), PAGES_OF_TEN.relaxed(), first.cursor())
                 .await();

@@ -3,6 +3,7 @@ package io.aitta.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.client.AittaException.Unavailable;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -33,7 +34,7 @@ class SessionStartTest {
         enqueue("a", () -> {});
         enqueue("b", () -> {});
 
-        start.fetched(null, new Unavailable("UNREACHABLE", "no node responds"));
+        start.fetched(null, new Unavailable(ErrorReason.UNREACHABLE, "no node responds"));
 
         assertThat(events).containsExactly("a failed", "b failed");
         assertThat(enqueue("c", () -> {})).isTrue();

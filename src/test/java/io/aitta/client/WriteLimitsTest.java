@@ -20,6 +20,7 @@ import io.aitta.node.security.Tokens;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Session;
@@ -53,7 +54,7 @@ class WriteLimitsTest {
     private static final PartitionId PARTITION = new PartitionId("default", 1, 0);
 
     private static final WriteReply OVERLOADED =
-            new PartitionAccess.Rejection(PartitionAccess.Reason.OVERLOADED, "full");
+            new PartitionAccess.Rejection(ErrorReason.OVERLOADED, "full");
 
     /** Three times the outcomes that a partition keeps for one session. */
     private static final int BURST = 3 * 4_096;
@@ -179,7 +180,7 @@ class WriteLimitsTest {
         var failure = AittaException.of(
                 catchThrowable(() -> client.table("default").set("a", "1").await()));
         assertThat(open.partitions.writes).isEmpty();
-        assertThat(failure.reason()).as(failure.toString()).isEqualTo("OVERLOADED");
+        assertThat(failure.reason()).as(failure.toString()).isEqualTo(ErrorReason.OVERLOADED);
     }
 
     @Test

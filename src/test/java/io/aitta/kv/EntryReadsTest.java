@@ -13,6 +13,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TransactionOperation;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -53,7 +54,7 @@ class EntryReadsTest {
         operations.add(0, set(2 * FITTING - 1));
         var outcomes = apply(operations);
         assertThat(outcomes.stream().filter(Outcome::hasExpire)).hasSize(FITTING);
-        assertThat(outcomes.get(outcomes.size() - 1).getRejected().getReason()).isEqualTo("OVERLOADED");
+        assertThat(outcomes.get(outcomes.size() - 1).getRejected().getReason()).isEqualTo(ErrorReason.OVERLOADED);
         reader.mayHoldHashes = true;
         assertThat(apply(operations)).isEqualTo(outcomes);
     }
@@ -81,7 +82,7 @@ class EntryReadsTest {
                 Operations.encode(Operation.newBuilder().setMove(copy), null));
         assertThat(outcomes)
                 .extracting(outcome -> outcome.getRejected().getReason())
-                .containsExactly("REQUEST_TOO_LARGE", "REQUEST_TOO_LARGE", "", "REQUEST_TOO_LARGE");
+                .containsExactly(ErrorReason.REQUEST_TOO_LARGE, ErrorReason.REQUEST_TOO_LARGE, ErrorReason.ERROR_REASON_UNSPECIFIED, ErrorReason.REQUEST_TOO_LARGE);
     }
 
     @Test
@@ -94,7 +95,7 @@ class EntryReadsTest {
                 .allMatch(Outcome::hasTransaction);
         transaction.addOperations(expire(FITTING));
         var rejected = apply(List.of(Operations.transaction(transaction.build(), null)));
-        assertThat(rejected.get(0).getRejected().getReason()).isEqualTo("REQUEST_TOO_LARGE");
+        assertThat(rejected.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
     }
 
     @Test
@@ -104,15 +105,15 @@ class EntryReadsTest {
             transaction.addOperations(copy());
         }
         var rejected = apply(List.of(Operations.transaction(transaction.build(), null)));
-        assertThat(rejected.get(0).getRejected().getReason()).isEqualTo("REQUEST_TOO_LARGE");
+        assertThat(rejected.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(reader.fieldBytes).isLessThan(SizeLimits.ENTRY_READS + 2 * SizeLimits.TRANSACTION_CHANGES);
     }
 
     @Test
     void operationsAreRejectedForNowOnceThoseBeforeThemHaveReadTooMuchOfHashes() throws Exception {
         var outcomes = apply(Collections.nCopies(100, Operations.encode(copy(), null)));
-        assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo("REQUEST_TOO_LARGE");
-        assertThat(outcomes.get(99).getRejected().getReason()).isEqualTo("OVERLOADED");
+        assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+        assertThat(outcomes.get(99).getRejected().getReason()).isEqualTo(ErrorReason.OVERLOADED);
         assertThat(reader.fieldBytes).isLessThan(SizeLimits.ENTRY_READS + 2 * SizeLimits.TRANSACTION_CHANGES);
     }
 
@@ -132,7 +133,7 @@ class EntryReadsTest {
         for (Operation.Builder operation : List.of(set, delete)) {
             reader.fieldBytes = 0;
             var outcome = apply(List.of(Operations.encode(operation, null))).get(0);
-            assertThat(outcome.getRejected().getReason()).isEqualTo("REQUEST_TOO_LARGE");
+            assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
             assertThat(reader.fieldBytes).isLessThan(SizeLimits.ENTRY_READS + 2 * LARGE.size());
         }
     }

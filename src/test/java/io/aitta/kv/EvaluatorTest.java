@@ -15,6 +15,7 @@ import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -59,7 +60,7 @@ class EvaluatorTest {
         assertThat(applied).isBetween(5L, 10L);
         assertThat(outcomes.subList(0, (int) applied)).allMatch(Outcome::hasAppend);
         assertThat(outcomes.subList((int) applied, outcomes.size()))
-                .allMatch(outcome -> outcome.getRejected().getReason().equals("OVERLOADED"));
+                .allMatch(outcome -> outcome.getRejected().getReason().equals(ErrorReason.OVERLOADED));
         assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(100_000 + (int) applied);
         assertThat(state.changes).hasSize((int) applied);
     }
@@ -221,7 +222,7 @@ class EvaluatorTest {
                 set("c", "1"));
         assertThat(outcomes.subList(1, 6))
                 .allSatisfy(
-                        outcome -> assertThat(outcome.getRejected().getReason()).isEqualTo("MALFORMED_OPERATION"));
+                        outcome -> assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.MALFORMED_OPERATION));
         assertThat(outcomes.get(6).getSet().getVersion()).isEqualTo(2);
         assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("c"));
     }
@@ -236,7 +237,7 @@ class EvaluatorTest {
         var batch = Batches.encode(1, List.of(set("a", "1")));
         assertThat(state.applyBatch(Arrays.copyOf(batch, batch.length - 1)))
                 .extracting(outcome -> outcome.getRejected().getReason())
-                .containsExactly("MALFORMED_OPERATION");
+                .containsExactly(ErrorReason.MALFORMED_OPERATION);
         assertThat(state.values).isEmpty();
     }
 

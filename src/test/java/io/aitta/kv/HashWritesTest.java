@@ -19,6 +19,7 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -67,14 +68,14 @@ class HashWritesTest {
                         .setDelete(DeleteOperation.newBuilder().setKey(H).setReturnPrevious(true)),
                 Operation.newBuilder()
                         .setExpire(ExpireOperation.newBuilder().setKey(H).setReturnValue(true)))) {
-            assertThat(apply(wrong).getRejected().getReason()).as("%s", wrong).isEqualTo("WRONG_TYPE");
+            assertThat(apply(wrong).getRejected().getReason()).as("%s", wrong).isEqualTo(ErrorReason.WRONG_TYPE);
         }
         assertThat(apply(Operations.append(H, H, 0, 10, null)).getRejected().getReason())
-                .isEqualTo("WRONG_TYPE");
+                .isEqualTo(ErrorReason.WRONG_TYPE);
         assertThat(state.fields.get(H)).hasSize(1);
         apply(Operations.set(H, bytes("1"), null));
-        assertThat(apply(set("a", "1")).getRejected().getReason()).isEqualTo("WRONG_TYPE");
-        assertThat(apply(delete("a")).getRejected().getReason()).isEqualTo("WRONG_TYPE");
+        assertThat(apply(set("a", "1")).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
+        assertThat(apply(delete("a")).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
         assertThat(state.read("h")).contains("1");
     }
 
@@ -92,7 +93,7 @@ class HashWritesTest {
         assertThat(apply(Operation.newBuilder().setIncrement(increment.clearDecimal()))
                         .getRejected()
                         .getReason())
-                .isEqualTo("NOT_A_NUMBER");
+                .isEqualTo(ErrorReason.NOT_A_NUMBER);
         assertThat(state.fields.get(H)).containsOnlyKeys(bytes("n"));
     }
 
@@ -104,7 +105,7 @@ class HashWritesTest {
         }
         var move = KeyMoveOperation.newBuilder().setKey(H).setTo(bytes("to"));
         assertThat(apply(Operation.newBuilder().setMove(move)).getRejected().getReason())
-                .isEqualTo("REQUEST_TOO_LARGE");
+                .isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(state.values).containsOnlyKeys(H);
         apply(delete("a", "b"));
         assertThat(apply(Operation.newBuilder().setMove(move)).getMove().getExisted())
@@ -128,7 +129,7 @@ class HashWritesTest {
         var done = apply(Operations.transaction(transaction, null)).getTransaction();
         assertThat(done.getSucceeded()).isTrue();
         assertThat(done.getOutcomes(0).getHashSet().getVersion()).isEqualTo(2);
-        assertThat(done.getOutcomes(1).getRejected().getReason()).isEqualTo("NOT_A_NUMBER");
+        assertThat(done.getOutcomes(1).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
         assertThat(done.getOutcomes(2).getGet().getFields(0).getValue()).isEqualTo(bytes("1"));
         apply(Operations.set(bytes("text"), bytes("y"), null));
         var notDone = apply(Operations.transaction(transaction, null)).getTransaction();
@@ -147,7 +148,7 @@ class HashWritesTest {
                 .addOperations(set("d", large))
                 .build();
         var rejected = apply(Operations.transaction(transaction, null)).getRejected();
-        assertThat(rejected.getReason()).isEqualTo("REQUEST_TOO_LARGE");
+        assertThat(rejected.getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(state.fields.get(H)).containsOnlyKeys(bytes("a"));
         assertThat(state.changes).isEmpty();
     }
@@ -165,7 +166,7 @@ class HashWritesTest {
             assertThat(apply(Operations.transaction(transaction, null))
                             .getRejected()
                             .getReason())
-                    .isEqualTo("MALFORMED_OPERATION");
+                    .isEqualTo(ErrorReason.MALFORMED_OPERATION);
         }
     }
 

@@ -8,6 +8,7 @@ import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -91,8 +92,8 @@ class KeyWritesTest {
     void aConditionWithoutAKindIsNoOperation() {
         var nothing = Condition.getDefaultInstance();
         assertThat(reason(Operations.set(bytes("k"), bytes("1"), 0, nothing, false, null)))
-                .isEqualTo("MALFORMED_OPERATION");
-        assertThat(reason(Operations.delete(bytes("k"), nothing, false, null))).isEqualTo("MALFORMED_OPERATION");
+                .isEqualTo(ErrorReason.MALFORMED_OPERATION);
+        assertThat(reason(Operations.delete(bytes("k"), nothing, false, null))).isEqualTo(ErrorReason.MALFORMED_OPERATION);
     }
 
     @Test
@@ -116,7 +117,7 @@ class KeyWritesTest {
         apply(1, Operations.set(bytes("k"), bytes("1234"), null));
         var rejected = apply(2, Operations.append(bytes("k"), bytes("567"), 0, 6, null))
                 .getRejected();
-        assertThat(rejected.getReason()).isEqualTo("VALUE_TOO_LARGE");
+        assertThat(rejected.getReason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE);
         assertThat(rejected.getMessage()).isEqualTo("the value has 4 bytes and would have 7; a value has at most 6");
         assertThat(state.read("k")).contains("1234");
         assertThat(state.revision).isEqualTo(1);
@@ -134,7 +135,7 @@ class KeyWritesTest {
         assertThat(apply(3, write(0, "J")).getAppend().getLength()).isEqualTo(11);
         assertThat(apply(4, write(13, "!")).getAppend().getLength()).isEqualTo(14);
         assertThat(state.read("k")).contains("Jello Redis\0\0!");
-        assertThat(apply(5, write(-1, "!")).getRejected().getReason()).isEqualTo("VALUE_TOO_LARGE");
+        assertThat(apply(5, write(-1, "!")).getRejected().getReason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE);
     }
 
     private static byte[] write(long offset, String value) {
@@ -184,7 +185,7 @@ class KeyWritesTest {
         "' 1', 1, NOT_A_NUMBER",
         "9e307, 9.9e307, OVERFLOW"
     })
-    void whatIsNoDecimalNumberOrTooLargeIsRejected(String value, String amount, String reason) {
+    void whatIsNoDecimalNumberOrTooLargeIsRejected(String value, String amount, ErrorReason reason) {
         apply(1, Operations.set(bytes("k"), bytes(value), null));
         assertThat(reason(add(amount))).isEqualTo(reason);
     }
@@ -273,7 +274,7 @@ class KeyWritesTest {
             })
     void whatIsNoNumberIsRejectedAndStays(String text) {
         apply(1, Operations.set(bytes("k"), bytes(text), null));
-        assertThat(reason(increment(1, 0))).isEqualTo("NOT_A_NUMBER");
+        assertThat(reason(increment(1, 0))).isEqualTo(ErrorReason.NOT_A_NUMBER);
         assertThat(state.read("k")).contains(text);
         assertThat(state.revision).isEqualTo(1);
     }
@@ -283,7 +284,7 @@ class KeyWritesTest {
     void anOverflowIsRejectedWithTheNumbers(String text, long amount) {
         apply(1, Operations.set(bytes("k"), bytes(text), null));
         var rejected = apply(2, increment(amount, 0)).getRejected();
-        assertThat(rejected.getReason()).isEqualTo("OVERFLOW");
+        assertThat(rejected.getReason()).isEqualTo(ErrorReason.OVERFLOW);
         assertThat(rejected.getMessage()).contains("the value is " + text + "; adding " + amount);
         assertThat(state.read("k")).contains(text);
     }
@@ -333,7 +334,7 @@ class KeyWritesTest {
                 .build();
         var increment = Operations.increment(bytes("k"), 1, 0, stamp);
         apply(1, Operations.set(bytes("k"), bytes("x"), null));
-        assertThat(apply(2, increment).getRejected().getReason()).isEqualTo("NOT_A_NUMBER");
+        assertThat(apply(2, increment).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
         apply(3, Operations.set(bytes("k"), bytes("1"), null));
         assertThat(apply(4, increment).getIncrement().getValue()).isEqualTo(2);
         assertThat(apply(5, increment).getIncrement().getValue())
@@ -353,7 +354,7 @@ class KeyWritesTest {
         return state.apply(timestampMillis, operation).get(0);
     }
 
-    private String reason(byte[] operation) {
+    private ErrorReason reason(byte[] operation) {
         return apply(state.timestampMillis, operation).getRejected().getReason();
     }
 

@@ -21,6 +21,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.v1.ErrorReason;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.RoundingMode;
@@ -113,7 +114,7 @@ final class ReferenceModel {
             return apply(operation);
         } catch (RejectedByModel rejected) {
             var outcome = Outcome.newBuilder();
-            outcome.getRejectedBuilder().setReason(rejected.getMessage());
+            outcome.getRejectedBuilder().setReason(ErrorReason.valueOf(rejected.getMessage()));
             return outcome.build();
         }
     }

@@ -8,6 +8,7 @@ import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -138,7 +139,7 @@ class RemovalTest {
     @Test
     void aRemovalWithoutALimitOrWithTooLargeAOneIsNoOperation() {
         for (int limit : new int[] {0, -1, OperationValidator.MAX_LOOKED_AT + 1}) {
-            assertThat(removeExpired(1, limit).getRejected().getReason()).isEqualTo("MALFORMED_OPERATION");
+            assertThat(removeExpired(1, limit).getRejected().getReason()).isEqualTo(ErrorReason.MALFORMED_OPERATION);
         }
     }
 

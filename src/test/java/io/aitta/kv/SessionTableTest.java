@@ -10,6 +10,7 @@ import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -69,10 +70,10 @@ class SessionTableTest {
         var first = set("k", "1", stamp("c", 1, 1));
         version(first);
         version(set("k", "2", stamp("c", 2, 2)));
-        assertThat(reason(first)).isEqualTo("SESSION_EXPIRED");
+        assertThat(reason(first)).isEqualTo(ErrorReason.SESSION_EXPIRED);
         state.reload();
-        assertThat(reason(first)).isEqualTo("SESSION_EXPIRED");
-        assertThat(reason(set("k", "3", stamp("new", 1, 2)))).isEqualTo("SESSION_EXPIRED");
+        assertThat(reason(first)).isEqualTo(ErrorReason.SESSION_EXPIRED);
+        assertThat(reason(set("k", "3", stamp("new", 1, 2)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
         assertThat(state.read("k")).contains("2");
     }
 
@@ -94,7 +95,7 @@ class SessionTableTest {
     @Test
     void aStampUsedForOtherKeysIsRejectedAndNotReportedAsDone() {
         version(set("a", "1", stamp("c", 1, 1)));
-        assertThat(reason(set("b", "1", stamp("c", 1, 1)))).isEqualTo("SESSION_REUSED");
+        assertThat(reason(set("b", "1", stamp("c", 1, 1)))).isEqualTo(ErrorReason.SESSION_REUSED);
         assertThat(state.read("b")).isEmpty();
     }
 
@@ -103,7 +104,7 @@ class SessionTableTest {
         for (int i = 1; i <= FEW.outcomesPerSession(); i++) {
             version(set("k", "" + i, stamp("c", i, 1)));
         }
-        assertThat(reason(set("k", "5", stamp("c", 5, 1)))).isEqualTo("SESSION_FULL");
+        assertThat(reason(set("k", "5", stamp("c", 5, 1)))).isEqualTo(ErrorReason.SESSION_FULL);
         assertThat(version(set("k", "1", stamp("c", 1, 1))))
                 .as("retries still get their outcome")
                 .isEqualTo(1);
@@ -122,7 +123,7 @@ class SessionTableTest {
         state.apply(1003, set("k", "c", started("c", 1, 400)));
         // "a" was used least recently: "old" was retried after it.
         assertThat(state.sessions.floorMillis()).isEqualTo(201);
-        assertThat(reason(set("k", "a", started("a", 1, 200)))).isEqualTo("SESSION_EXPIRED");
+        assertThat(reason(set("k", "a", started("a", 1, 200)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
         assertThat(version(old)).isEqualTo(1);
         assertThat(state.read("k")).contains("c");
     }
@@ -135,7 +136,7 @@ class SessionTableTest {
         var rejection = state.apply(2000, set("k", "late", started("late", 1, 50)))
                 .get(0)
                 .getRejected();
-        assertThat(rejection.getReason()).isEqualTo("SESSION_EXPIRED");
+        assertThat(rejection.getReason()).isEqualTo(ErrorReason.SESSION_EXPIRED);
         assertThat(rejection.getSessionsFromMillis()).isEqualTo(2000);
         assertThat(version(set("k", "late", started("later", 1, rejection.getSessionsFromMillis()))))
                 .isEqualTo(5);
@@ -146,7 +147,7 @@ class SessionTableTest {
         for (int i = 0; i < 4; i++) {
             state.apply(1000 + i, set("k", "x", stamp("s" + i, 1, 1)));
         }
-        assertThat(reason(set("k", "x", stamp("s0", 1, 1)))).isEqualTo("SESSION_EXPIRED");
+        assertThat(reason(set("k", "x", stamp("s0", 1, 1)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
     }
 
     @Test
@@ -155,7 +156,7 @@ class SessionTableTest {
         for (int i = 0; i < 3; i++) {
             state.apply(1001 + i, set("k", "x", started("s" + i, 1, 900)));
         }
-        assertThat(reason(set("k", "2", started("c", 2, 500)))).isEqualTo("SESSION_EXPIRED");
+        assertThat(reason(set("k", "2", started("c", 2, 500)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
     }
 
     @Test
@@ -180,7 +181,7 @@ class SessionTableTest {
         assertThat(state.sessionRows).containsOnlyKeys(bytes("young"));
         assertThat(state.sessions.floorMillis()).isEqualTo(101);
         state.reload();
-        assertThat(reasonAt(aDayLater, set("k", "1", started("old", 1, 100)))).isEqualTo("SESSION_EXPIRED");
+        assertThat(reasonAt(aDayLater, set("k", "1", started("old", 1, 100)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
         assertThat(state.apply(aDayLater, set("k", "2", started("young", 1, 50)))
                         .get(0)
                         .getSet()
@@ -196,7 +197,7 @@ class SessionTableTest {
         var some = new MemoryState(new SessionTable.Limits(3, 100, 100, 1000, 100, 10_000));
         some.apply(1000, getAndSet("x".repeat(60), stamp("c", 1, 1)));
         some.apply(1000, getAndSet("y".repeat(60), stamp("c", 2, 1)), getAndSet("z", stamp("c", 3, 1)));
-        assertThat(reason(some, getAndSet("!", stamp("c", 4, 1)))).isEqualTo("SESSION_FULL");
+        assertThat(reason(some, getAndSet("!", stamp("c", 4, 1)))).isEqualTo(ErrorReason.SESSION_FULL);
         assertThat(some.apply(1000, getAndSet("y".repeat(60), stamp("c", 2, 1)))
                         .get(0)
                         .getSet()
@@ -205,7 +206,7 @@ class SessionTableTest {
                 .as("the first outcome, whole")
                 .isEqualTo(bytes("x".repeat(60)));
         some.reload();
-        assertThat(reason(some, getAndSet("!", stamp("c", 4, 1)))).isEqualTo("SESSION_FULL");
+        assertThat(reason(some, getAndSet("!", stamp("c", 4, 1)))).isEqualTo(ErrorReason.SESSION_FULL);
         assertThat(some.apply(1000, getAndSet("!", stamp("c", 4, 3))).get(0).hasSet())
                 .as("what it acknowledges counts no more")
                 .isTrue();
@@ -219,14 +220,14 @@ class SessionTableTest {
         for (int i = 2; i <= 1 + FEW.outcomesPerSession(); i++) {
             version(set("k", "" + i, stamp("c", i, 1)));
         }
-        assertThat(reason(set("k", "6", stamp("c", 6, 1)))).isEqualTo("SESSION_FULL");
+        assertThat(reason(set("k", "6", stamp("c", 6, 1)))).isEqualTo(ErrorReason.SESSION_FULL);
         assertThat(version(set("k", "1", stamp("c", 1, 1)))).isEqualTo(5);
         assertThat(version(set("k", "6", stamp("c", 6, 6)))).isEqualTo(6);
 
         var some = new MemoryState(new SessionTable.Limits(3, 100, 100, 1000, 100, 10_000));
         some.apply(1000, Operations.set(bytes("k"), bytes("x".repeat(200)), null));
         some.apply(1000, getAndSet("y", stamp("c", 2, 1)));
-        assertThat(reason(some, getAndSet("z", stamp("c", 3, 1)))).isEqualTo("SESSION_FULL");
+        assertThat(reason(some, getAndSet("z", stamp("c", 3, 1)))).isEqualTo(ErrorReason.SESSION_FULL);
         assertThat(some.apply(1000, getAndSet("z", stamp("c", 1, 1))).get(0).hasSet())
                 .isTrue();
     }
@@ -289,7 +290,7 @@ class SessionTableTest {
                         .hasSet())
                 .isTrue();
         assertThat(reason(full, setBack(largest, item("c", sequence, items + 1, sequence))))
-                .isEqualTo("SESSION_FULL");
+                .isEqualTo(ErrorReason.SESSION_FULL);
         assertThat(full.sessionRows.get(bytes("c")).getSerializedSize()).isLessThan((2 << 20) - (64 << 10));
     }
 
@@ -311,7 +312,7 @@ class SessionTableTest {
             var first = fresh.apply(1, pair.get(0));
             assertThat(first.get(0).hasRejected()).isFalse();
             assertThat(fresh.apply(2, pair.get(0))).isEqualTo(first);
-            assertThat(reason(fresh, pair.get(1))).isEqualTo("SESSION_REUSED");
+            assertThat(reason(fresh, pair.get(1))).isEqualTo(ErrorReason.SESSION_REUSED);
         }
     }
 
@@ -322,7 +323,7 @@ class SessionTableTest {
                         .get(0)
                         .getRejected()
                         .getReason())
-                .isEqualTo("SESSION_AHEAD");
+                .isEqualTo(ErrorReason.SESSION_AHEAD);
         assertThat(state.apply(1000, set("k", "x", started("c", 1, tooFar - 1)))
                         .get(0)
                         .hasSet())
@@ -338,15 +339,15 @@ class SessionTableTest {
         var rejected = state.apply(1000, set("k", "x", started("c", 1, 1000))).get(0);
         long accepted = rejected.getRejected().getSessionsFromMillis();
         assertThat(accepted).isEqualTo(anHourAhead + 1);
-        assertThat(reasonAt(1000, set("k", "x", started("d", 1, accepted)))).isEmpty();
+        assertThat(reasonAt(1000, set("k", "x", started("d", 1, accepted)))).isEqualTo(ErrorReason.ERROR_REASON_UNSPECIFIED);
     }
 
     @Test
     void anInvalidStampIsRejected() {
-        assertThat(reason(set("k", "x", stamp("", 1, 1)))).isEqualTo("INVALID_SESSION");
-        assertThat(reason(set("k", "x", stamp("x".repeat(65), 1, 1)))).isEqualTo("INVALID_SESSION");
-        assertThat(reason(set("k", "x", stamp("c", 0, 0)))).isEqualTo("INVALID_SESSION");
-        assertThat(reason(set("k", "x", stamp("c", -1, 0)))).isEqualTo("INVALID_SESSION");
+        assertThat(reason(set("k", "x", stamp("", 1, 1)))).isEqualTo(ErrorReason.INVALID_SESSION);
+        assertThat(reason(set("k", "x", stamp("x".repeat(65), 1, 1)))).isEqualTo(ErrorReason.INVALID_SESSION);
+        assertThat(reason(set("k", "x", stamp("c", 0, 0)))).isEqualTo(ErrorReason.INVALID_SESSION);
+        assertThat(reason(set("k", "x", stamp("c", -1, 0)))).isEqualTo(ErrorReason.INVALID_SESSION);
         assertThat(state.sessionRows).isEmpty();
         assertThat(state.revision).isZero();
     }
@@ -408,15 +409,15 @@ class SessionTableTest {
         return outcome.getSet().getVersion();
     }
 
-    private String reason(byte[] operation) {
+    private ErrorReason reason(byte[] operation) {
         return apply(operation).getRejected().getReason();
     }
 
-    private String reasonAt(long timestampMillis, byte[] operation) {
+    private ErrorReason reasonAt(long timestampMillis, byte[] operation) {
         return state.apply(timestampMillis, operation).get(0).getRejected().getReason();
     }
 
-    private static String reason(MemoryState state, byte[] operation) {
+    private static ErrorReason reason(MemoryState state, byte[] operation) {
         return state.apply(state.timestampMillis, operation).get(0).getRejected().getReason();
     }
 

@@ -16,6 +16,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -61,7 +62,7 @@ class TransactionTest {
                         2, transaction(Collections.nCopies(10_000, append).toArray(TransactionWrite[]::new)))
                 .get(0)
                 .getRejected();
-        assertThat(rejected.getReason()).isEqualTo("REQUEST_TOO_LARGE");
+        assertThat(rejected.getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(rejected.getMessage()).contains("operation 2 of the then operations", "more than 1000000 bytes");
         assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(400_000);
         assertThat(state.changes).isEmpty();
@@ -83,7 +84,7 @@ class TransactionTest {
                         set("text", "z"),
                         increment("text", 1)),
                 Operations.append(bytes("a"), bytes("!"), 0, 10, null));
-        assertThat(outcomes.get(1).getRejected().getReason()).isEqualTo("NOT_A_NUMBER");
+        assertThat(outcomes.get(1).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
         assertThat(outcomes.get(1).getRejected().getMessage())
                 .startsWith("operation 7 of the then operations: the value is no number");
         assertThat(outcomes.get(2).getAppend().getVersion()).isEqualTo(4);
@@ -105,7 +106,7 @@ class TransactionTest {
                                         .build(),
                                 null))
                 .get(0);
-        assertThat(outcome.getRejected().getReason()).isEqualTo("VALUE_TOO_LARGE");
+        assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE);
         assertThat(outcome.getRejected().getMessage()).startsWith("operation 0 of the else operations: ");
     }
 
@@ -159,7 +160,7 @@ class TransactionTest {
                 .as("the largest value fits")
                 .isTrue();
         var rejected = apply(3, set("a", "1"), get("large"), get("large")).getRejected();
-        assertThat(rejected.getReason()).isEqualTo("RESPONSE_TOO_LARGE");
+        assertThat(rejected.getReason()).isEqualTo(ErrorReason.RESPONSE_TOO_LARGE);
         assertThat(rejected.getMessage()).startsWith("operation 2 of the then operations: ");
         assertThat(state.read("a")).isEmpty();
     }

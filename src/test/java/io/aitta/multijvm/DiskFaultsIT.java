@@ -11,6 +11,7 @@ import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Role;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -129,7 +130,7 @@ class DiskFaultsIT {
             for (var hanging : List.of(disks.subList(0, 2), disks)) {
                 hanging.forEach(LoopDisk::freeze);
                 Await.until("a write is rejected", Duration.ofSeconds(9), () -> failureOfWrite(table, "key")
-                        .filter(failure -> failure.reason().equals("DISK_STALLED"))
+                        .filter(failure -> failure.reason().equals(ErrorReason.DISK_STALLED))
                         .isPresent());
                 hanging.forEach(LoopDisk::thaw);
                 cluster.awaitWhole();
@@ -260,7 +261,7 @@ class DiskFaultsIT {
                 if (outcomes.get(i) instanceof WriteOutcome.Failed failed) {
                     assertThat(failed.error().reason())
                             .as(failed.error().getMessage())
-                            .isEqualTo("DISK_FULL");
+                            .isEqualTo(ErrorReason.DISK_FULL);
                     isFull = true;
                 } else {
                     keys.add(entries.get(i).getKey());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -48,7 +49,7 @@ class NodeLossIT {
                             .getPartitionsNotReady()
                     == 0;
         } catch (AittaException.Rejected rejected) {
-            return rejected.reason().equals("TABLE_EXISTS");
+            return rejected.reason().equals(ErrorReason.TABLE_EXISTS);
         } catch (AittaException notNow) {
             return false;
         }

@@ -209,7 +209,7 @@ class RecoverIT {
             table.set(key, key).await();
             return "";
         } catch (AittaException rejected) {
-            return rejected.reason();
+            return rejected.reason().name();
         }
     }
 

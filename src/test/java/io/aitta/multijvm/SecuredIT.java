@@ -201,7 +201,7 @@ class SecuredIT {
     }
 
     private static String reasonOf(ThrowingCallable call) {
-        return catchThrowable(call) instanceof AittaException failure ? failure.reason() : null;
+        return catchThrowable(call) instanceof AittaException failure ? failure.reason().name() : null;
     }
 
     private static AittaClient client(TestCa ca, NodeProcess node, String token) {

@@ -2,10 +2,10 @@ package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.proto.v1.ChangeResponse;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
@@ -16,8 +16,13 @@ interface AdminCommandSender {
      * The reasons for which {@code _meta} rejects the write of a new topology. Clients get NO_ORCHESTRATOR instead,
      * because in other requests these reasons are about the client's own table.
      */
-    Set<String> CANNOT_WRITE =
-            Set.of("NO_PRIMARY", "DISK_FULL", "DISK_STALLED", "TOO_STALE", "SCAN_EXPIRED", "STOPPING");
+    Set<ErrorReason> CANNOT_WRITE = Set.of(
+            ErrorReason.NO_PRIMARY,
+            ErrorReason.DISK_FULL,
+            ErrorReason.DISK_STALLED,
+            ErrorReason.TOO_STALE,
+            ErrorReason.SCAN_EXPIRED,
+            ErrorReason.STOPPING);
 
     /** Like {@link io.aitta.orchestrator.singleton.OrchestratorClient#submit}, whose stage never fails. */
     CompletionStage<OrchestratorReply> submit(AdminCommand command, long deadlineNanos);
@@ -45,13 +50,10 @@ interface AdminCommandSender {
     }
 
     /** @param reason as the orchestrator names it */
-    static ApiException rejected(String reason, String message) {
-        if (reason.equals(ErrorReason.PARTITION_NOT_FOUND.name())) {
+    static ApiException rejected(ErrorReason reason, String message) {
+        if (reason == ErrorReason.PARTITION_NOT_FOUND) {
             return AdminValidator.noSuchPartition(message);
         }
-        var known = CANNOT_WRITE.contains(reason)
-                ? ErrorReason.NO_ORCHESTRATOR
-                : ErrorReason.named(reason).orElse(ErrorReason.NO_ORCHESTRATOR);
-        return ApiException.of(known, message);
+        return ApiException.of(CANNOT_WRITE.contains(reason) ? ErrorReason.NO_ORCHESTRATOR : reason, message);
     }
 }

@@ -2,13 +2,13 @@ package io.aitta.api.admin;
 
 import com.google.rpc.Code;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.SafeText;
 import io.aitta.api.TableNames;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
@@ -36,7 +36,7 @@ final class AdminValidator {
      * too.
      */
     private static ApiException noSuchPartition(Optional<String> field, String message) {
-        return new ApiException(Code.NOT_FOUND, ErrorReason.PARTITION_NOT_FOUND.name(), message, field, 0, Map.of());
+        return new ApiException(Code.NOT_FOUND, ErrorReason.PARTITION_NOT_FOUND, message, field, 0, Map.of());
     }
 
     /** @throws ApiException if no table can have that name. Names of system tables are accepted */

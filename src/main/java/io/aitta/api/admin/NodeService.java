@@ -5,6 +5,7 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.balancer.UnmovableReplicas;
 import io.aitta.orchestrator.singleton.TopologyView;
+import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.RemovedNode;
@@ -162,8 +163,8 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                         new AdminCommand.RemoveNode(node, request.getForce()),
                         live.health().up()));
         if (decision instanceof Decision.Rejected rejected) {
-            throw AdminCommandSender.rejected(
-                    rejected.rejection().reason().name(), rejected.rejection().message());
+            var reply = OrchestratorReply.Rejected.of(rejected.rejection());
+            throw AdminCommandSender.rejected(reply.reason(), reply.message());
         }
         return CompletableFuture.completedFuture(
                 consequences.setEpoch(topology.epoch().value()).build());

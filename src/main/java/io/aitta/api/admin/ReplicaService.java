@@ -2,7 +2,6 @@ package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -27,6 +26,7 @@ import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.ListPartitionsRequest;

@@ -2,7 +2,6 @@ package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.TableNames;
 import io.aitta.api.TopologySource;
 import io.aitta.common.ApiEnums;
@@ -19,6 +18,7 @@ import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.DescribeTableResponse;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
 import io.aitta.proto.v1.Partition;

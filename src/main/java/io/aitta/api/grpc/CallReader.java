@@ -3,6 +3,7 @@ package io.aitta.api.grpc;
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.WireFormat;
+import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;

@@ -3,7 +3,6 @@ package io.aitta.api.grpc;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.SafeText;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.AuditLog;
@@ -11,6 +10,7 @@ import io.aitta.node.security.Authorizer;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Quotas;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
@@ -160,7 +160,7 @@ final class GrpcAuthorizer {
                     from,
                     "grpc " + permission.name(),
                     AuditLog.text(request),
-                    failure == null ? "done" : ApiException.of(failure).reason());
+                    failure == null ? "done" : ApiException.of(failure).reason().name());
         }
     }
 }

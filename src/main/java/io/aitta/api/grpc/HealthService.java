@@ -1,8 +1,8 @@
 package io.aitta.api.grpc;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.SafeText;
+import io.aitta.proto.v1.ErrorReason;
 import io.grpc.health.v1.Health;
 import io.grpc.health.v1.HealthCheckRequest;
 import io.grpc.health.v1.HealthCheckResponse;

@@ -2,7 +2,7 @@ package io.aitta.api.grpc;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
+import io.aitta.proto.v1.ErrorReason;
 import org.apache.pekko.util.ByteString;
 
 /** gRPC's framing of a message: one byte that says whether it is compressed, four of length, then the message. */

@@ -2,11 +2,11 @@ package io.aitta.api.grpc;
 
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.PipelineWindow;
 import io.aitta.api.RequestIds;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineResponse;
 import java.util.ArrayDeque;

@@ -9,7 +9,6 @@ import com.google.protobuf.util.JsonFormat;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
@@ -19,6 +18,7 @@ import io.aitta.node.metrics.RequestMetrics;
 import io.aitta.node.metrics.RequestMetrics.Kind;
 import io.aitta.node.security.AuditLog;
 import io.aitta.proto.v1.ApiError;
+import io.aitta.proto.v1.ErrorReason;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -228,7 +228,7 @@ final class ApiServer {
 
     private Responded failed(Optional<Message> parsed, Throwable failure) {
         var problem = problem(failure);
-        return new Responded(response(problem), parsed, problem.reason());
+        return new Responded(response(problem), parsed, problem.reason().name());
     }
 
     private static boolean isForDocument(HttpRequest request) {
@@ -329,7 +329,7 @@ final class ApiServer {
         int status = status(problem);
         var error = ApiError.newBuilder()
                 .setCode(problem.code().name())
-                .setReason(problem.reason())
+                .setReason(problem.reason().name())
                 .setMessage(problem.message())
                 .setField(problem.field().orElse(""))
                 .setRetryMillis(problem.retryMillis());
@@ -352,12 +352,12 @@ final class ApiServer {
      */
     static int status(ApiException problem) {
         return switch (problem.reason()) {
-            case "METHOD_UNKNOWN" -> 405;
-            case "BODY_TIMEOUT" -> 408;
-            case "CONDITION_FAILED" -> 412;
-            case "REQUEST_TOO_LARGE", "VALUE_TOO_LARGE" -> 413;
-            case "NOT_JSON" -> 415;
-            case "OUTCOME_UNKNOWN" -> 504;
+            case METHOD_UNKNOWN -> 405;
+            case BODY_TIMEOUT -> 408;
+            case CONDITION_FAILED -> 412;
+            case REQUEST_TOO_LARGE, VALUE_TOO_LARGE -> 413;
+            case NOT_JSON -> 415;
+            case OUTCOME_UNKNOWN -> 504;
             default ->
                 switch (problem.code()) {
                     case OK -> 200;

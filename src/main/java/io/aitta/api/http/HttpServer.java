@@ -3,7 +3,6 @@ package io.aitta.api.http;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.http.HttpGuard.Need;
 import io.aitta.api.http.HttpGuard.Verdict;
@@ -14,6 +13,7 @@ import io.aitta.node.config.FileDescriptorLimit;
 import io.aitta.node.config.HttpSettings;
 import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.Tls;
+import io.aitta.proto.v1.ErrorReason;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
@@ -150,7 +150,7 @@ public final class HttpServer {
             if (verdict.rejection().isPresent()) {
                 ApiException why = verdict.rejection().get();
                 services.audit()
-                        .rejected(verdict.who(), AuditLog.from(request), action(wanted), why.reason(), why.message());
+                        .rejected(verdict.who(), AuditLog.from(request), action(wanted), why.reason().name(), why.message());
                 return api.reject(request, why).thenApply(ApiServer.Responded::response);
             }
             Optional<HttpResponse> now = request.method().equals(HttpMethods.GET)
@@ -231,7 +231,7 @@ public final class HttpServer {
                 .isPresent();
         return otherOrigin || otherSite
                 ? Optional.of(
-                        ApiException.of(ErrorReason.ANOTHER_SITE, "requests from pages of other sites are rejected"))
+                        ApiException.of(ErrorReason.CROSS_SITE_REQUEST, "requests from pages of other sites are rejected"))
                 : Optional.empty();
     }
 

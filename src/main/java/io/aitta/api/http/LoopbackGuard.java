@@ -1,9 +1,9 @@
 package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.SafeText;
 import io.aitta.node.security.Authorizer;
+import io.aitta.proto.v1.ErrorReason;
 import java.net.InetAddress;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -53,7 +53,7 @@ public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGua
                 .map(host -> host.host().address())
                 .filter(host -> !isOurs(host))
                 .map(host -> ApiException.of(
-                        ErrorReason.STRANGE_HOST,
+                        ErrorReason.HOST_NOT_ALLOWED,
                         "the host name '" + SafeText.shortened(host)
                                 + "' is not accepted; use an IP address, localhost or " + ownHost));
     }

@@ -2,7 +2,7 @@ package io.aitta.api.http;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

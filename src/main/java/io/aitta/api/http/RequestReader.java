@@ -14,7 +14,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import com.google.protobuf.util.JsonFormat;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -1,10 +1,10 @@
 package io.aitta.api.keys;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.ApiEnums;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RequestHeader;

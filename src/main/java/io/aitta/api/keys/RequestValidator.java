@@ -2,7 +2,6 @@ package io.aitta.api.keys;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
@@ -11,6 +10,7 @@ import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Session;
 import java.util.Locale;

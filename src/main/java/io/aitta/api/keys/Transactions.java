@@ -2,7 +2,6 @@ package io.aitta.api.keys;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -20,6 +19,7 @@ import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
 import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ResponseHeader;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
@@ -178,7 +178,7 @@ public record Transactions(Routing routing, RequestValidator checks, ExpiryClock
         String message = "the keys of a transaction must belong to one partition, as keys with the same {tag} do: "
                 + named.get(0) + ", but " + String.join(", ", named.subList(1, named.size()))
                 + (more == 0 ? "" : " and " + more + " more");
-        return ApiException.of(ErrorReason.KEYS_NOT_TOGETHER, message).with(metadata);
+        return ApiException.of(ErrorReason.CROSS_PARTITION, message).with(metadata);
     }
 
     private TransactionResponse response(ResponseHeader header, Outcome outcome) {

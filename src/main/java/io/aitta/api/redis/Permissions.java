@@ -1,12 +1,12 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Role;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.function.Consumer;
 
 /** Authenticates clients, and checks their permissions and quotas. Rejections go to the audit log. Thread-safe. */
@@ -63,7 +63,7 @@ final class Permissions {
         } catch (AccessDenied denied) {
             audit(request.client, request.command.name(), denied);
             throw RedisException.of(
-                    ApiException.of(ErrorReason.valueOf(denied.reason().name()), denied.getMessage()));
+                    ApiException.of(denied));
         }
     }
 

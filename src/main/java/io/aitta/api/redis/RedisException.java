@@ -1,8 +1,8 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Locale;
 
 /**
@@ -64,22 +64,22 @@ final class RedisException extends RuntimeException {
 
     private static String text(ApiException problem, Operation.Builder operation) {
         return switch (problem.reason()) {
-            case "WRONG_TYPE" -> wrongType().getMessage();
-            case "NOT_A_NUMBER" -> notANumber(operation);
-            case "OVERFLOW" ->
+            case WRONG_TYPE -> wrongType().getMessage();
+            case NOT_A_NUMBER -> notANumber(operation);
+            case OVERFLOW ->
                 isDecimal(operation)
                         ? "ERR increment would produce NaN or Infinity"
                         : "ERR increment or decrement would overflow";
-            case "VALUE_TOO_LARGE" -> "ERR string exceeds maximum allowed size (" + problem.message() + ")";
+            case VALUE_TOO_LARGE -> "ERR string exceeds maximum allowed size (" + problem.message() + ")";
             // Clients of a cluster retry these.
-            case "NO_QUORUM", "NO_PRIMARY", "STOPPING", "DISK_STALLED", "PARTITION_NOT_FOUND" ->
+            case NO_QUORUM, NO_PRIMARY, STOPPING, DISK_STALLED, PARTITION_NOT_FOUND ->
                 "CLUSTERDOWN " + problem.message();
-            case "OVERLOADED", "SESSION_FULL", "QUOTA_EXCEEDED", "TOO_STALE" -> "TRYAGAIN " + problem.message();
-            case "DISK_FULL" -> "OOM " + problem.message();
-            case "NO_TOKEN" -> "NOAUTH Authentication required.";
-            case "UNKNOWN_TOKEN" -> "WRONGPASS invalid username-password pair or user is disabled.";
-            case "PERMISSION_DENIED" -> "NOPERM " + problem.message();
-            case "OUTCOME_UNKNOWN" -> "UNKNOWN the write may or may not have been done: " + problem.message();
+            case OVERLOADED, SESSION_FULL, QUOTA_EXCEEDED, TOO_STALE -> "TRYAGAIN " + problem.message();
+            case DISK_FULL -> "OOM " + problem.message();
+            case NO_TOKEN -> "NOAUTH Authentication required.";
+            case UNKNOWN_TOKEN -> "WRONGPASS invalid username-password pair or user is disabled.";
+            case PERMISSION_DENIED -> "NOPERM " + problem.message();
+            case OUTCOME_UNKNOWN -> "UNKNOWN the write may or may not have been done: " + problem.message();
             default -> "ERR " + problem.message();
         };
     }

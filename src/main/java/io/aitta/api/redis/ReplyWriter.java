@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

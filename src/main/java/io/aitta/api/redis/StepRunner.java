@@ -4,7 +4,6 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess;
@@ -14,6 +13,7 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,19 +28,18 @@ import java.util.function.BiConsumer;
  * once ({@link WriteStamps}). Thread-safe.
  */
 final class StepRunner {
-    private static final String SESSION_FULL = "SESSION_FULL";
-    private static final Set<String> PASSING = Set.of(
-            "NO_QUORUM",
-            "NO_PRIMARY",
-            "PARTITION_NOT_FOUND",
-            "STOPPING",
-            "DISK_STALLED",
-            "OVERLOADED",
-            "TOO_STALE",
-            "OUTCOME_UNKNOWN",
-            SESSION_FULL);
+    private static final Set<ErrorReason> RETRYABLE = Set.of(
+            ErrorReason.NO_QUORUM,
+            ErrorReason.NO_PRIMARY,
+            ErrorReason.PARTITION_NOT_FOUND,
+            ErrorReason.STOPPING,
+            ErrorReason.DISK_STALLED,
+            ErrorReason.OVERLOADED,
+            ErrorReason.TOO_STALE,
+            ErrorReason.OUTCOME_UNKNOWN,
+            ErrorReason.SESSION_FULL);
     /** Rejections that a new session avoids. A session is ahead if it began while the clock was wrong. */
-    private static final Set<String> SESSION_OVER = Set.of("SESSION_EXPIRED", "SESSION_AHEAD");
+    private static final Set<ErrorReason> SESSION_OVER = Set.of(ErrorReason.SESSION_EXPIRED, ErrorReason.SESSION_AHEAD);
     /** The name of the marker that serves as an inquiry. */
     private static final ByteString INQUIRY = ByteString.copyFromUtf8("?");
 
@@ -86,7 +85,7 @@ final class StepRunner {
         abstract void send();
 
         boolean mayTryAgain(ApiException problem) {
-            return PASSING.contains(problem.reason())
+            return RETRYABLE.contains(problem.reason())
                     && deadlineNanos - System.nanoTime()
                             > Duration.ofMillis(pauseMillis).toNanos();
         }
@@ -285,7 +284,7 @@ final class StepRunner {
 
         /** Whether the partition has rejected an inquiry because the step has used its number. */
         private static boolean wasDone(Step step) {
-            return step.outcome.getRejected().getReason().equals("SESSION_REUSED");
+            return step.outcome.getRejected().getReason() == ErrorReason.SESSION_REUSED;
         }
 
         /**
@@ -307,7 +306,7 @@ final class StepRunner {
          * been applied must keep their numbers, because the partition recognizes them by these.
          */
         private boolean isHeldUp() {
-            return steps.get(0).problem.reason().equals(SESSION_FULL)
+            return steps.get(0).problem.reason() == ErrorReason.SESSION_FULL
                     && session.acknowledgedBelow() == acknowledgedBelow
                     && steps.stream().noneMatch(step -> step.isPerhapsDone);
         }
@@ -349,7 +348,7 @@ final class StepRunner {
                 step.problem = unknown(unknown.message());
             } else {
                 step.outcome = outcome((WriteReply.Done) response);
-                if (PASSING.contains(step.outcome.getRejected().getReason()) || isForgotten(step)) {
+                if (RETRYABLE.contains(step.outcome.getRejected().getReason()) || isForgotten(step)) {
                     step.problem = notDone(step, ApiException.rejectedByReplica(step.outcome.getRejected()));
                 }
             }

@@ -3,13 +3,13 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.Routing;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.BrowsedKey;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.ScanEntry;
@@ -39,7 +39,7 @@ public final class KeyBrowser {
             return scans.scanPage(scan(request), call).thenApply(KeyBrowser::shown);
         } catch (ApiException rejected) {
             // The request's field is named "after", not "cursor", so the error must name that.
-            throw rejected.reason().equals(ErrorReason.BAD_CURSOR.name()) ? badAfter() : rejected;
+            throw rejected.reason() == ErrorReason.BAD_CURSOR ? badAfter() : rejected;
         }
     }
 

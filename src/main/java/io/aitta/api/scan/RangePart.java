@@ -2,12 +2,12 @@ package io.aitta.api.scan;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.SafeText;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.config.LimitSettings;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

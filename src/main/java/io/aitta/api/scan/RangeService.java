@@ -12,7 +12,6 @@ import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.kv.RejectionReason;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -22,6 +21,7 @@ import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.CountResponse;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteRangeResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FlushRequest;
 import io.aitta.proto.v1.FlushResponse;
 import io.aitta.proto.v1.Position;
@@ -182,12 +182,12 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     /** Advice on how to remove the rest. With a new sequence number, finished partitions are cleared again. */
     private static String advice(ApiException problem) {
-        if (problem.reason().equals(RejectionReason.SESSION_REUSED.name())) {
+        if (problem.reason() == ErrorReason.SESSION_REUSED) {
             return "a retry with this sequence cannot remove the rest; send the request with an unused sequence, which"
                     + " also removes keys written in the meantime";
         }
-        if (problem.reason().equals(RejectionReason.SESSION_EXPIRED.name())
-                || problem.reason().equals(RejectionReason.SESSION_AHEAD.name())) {
+        if (problem.reason() == ErrorReason.SESSION_EXPIRED
+                || problem.reason() == ErrorReason.SESSION_AHEAD) {
             return "a retry in this session cannot remove the rest; send the request in a new session, which also"
                     + " removes keys written in the meantime";
         }

@@ -3,7 +3,6 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.SafeText;
 import io.aitta.api.keys.MultiWrite;
@@ -13,7 +12,6 @@ import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
@@ -21,6 +19,7 @@ import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.DeleteOutcome;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.List;
@@ -96,7 +95,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
      * Converts a rejection. The client did not ask for a scan, so SCAN_EXPIRED becomes an error that invites a retry.
      */
     private ApiException problem(Rejection rejection) {
-        return rejection.reason() == Reason.SCAN_EXPIRED
+        return rejection.reason() == ErrorReason.SCAN_EXPIRED
                 ? ApiException.of(
                         ErrorReason.NO_PRIMARY,
                         "the node that scanned " + partition

@@ -2,12 +2,12 @@ package io.aitta.api.watch;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.Routing;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Backup;
 import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;

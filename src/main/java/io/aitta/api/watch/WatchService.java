@@ -2,7 +2,6 @@ package io.aitta.api.watch;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.RequestValidator;
@@ -10,6 +9,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.watch.ChangeAccess;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;
 import java.util.List;

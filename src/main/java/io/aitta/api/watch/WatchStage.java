@@ -1,14 +1,13 @@
 package io.aitta.api.watch;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.watch.WatchService.Watched;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.WatchResponse;
 import io.aitta.storage.rocksdb.ReplicaStore.Changes;
 import java.time.Duration;
@@ -237,7 +236,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         }
 
         private void fail(Rejection rejection) {
-            var problem = rejection.reason() == Reason.PARTITION_NOT_FOUND
+            var problem = rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
                     ? gone.apply(watched)
                     : Optional.<ApiException>empty();
             failStage(problem.orElseGet(() -> ApiException.of(rejection)));

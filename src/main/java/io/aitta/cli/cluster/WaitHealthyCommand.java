@@ -12,6 +12,7 @@ import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.proto.v1.AdminGrpc;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.ListNodesRequest;
@@ -109,7 +110,7 @@ final class WaitHealthyCommand extends CliCommand {
             last = MajorityView.fetch(this, timeout, WaitHealthyCommand::check, Report::isFromMinority);
         } catch (AittaException e) {
             if (e instanceof OutcomeUnknown && !Thread.currentThread().isInterrupted()
-                    || e.reason().equals("DEADLINE_EXCEEDED")) {
+                    || e.reason() == ErrorReason.DEADLINE_EXCEEDED) {
                 return Status.pending(found.isEmpty() ? "no node has responded" : found);
             }
             found = CommandException.describe(e);

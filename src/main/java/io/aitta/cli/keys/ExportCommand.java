@@ -17,6 +17,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -123,7 +124,7 @@ final class ExportCommand extends CliCommand {
             report(last.get(), complete);
             return complete ? ExitStatus.DONE : ExitStatus.REJECTED_OR_UNAVAILABLE;
         } catch (AittaException e) {
-            throw transfer.isPipe() || e.reason().equals("TABLE_NOT_FOUND")
+            throw transfer.isPipe() || e.reason() == ErrorReason.TABLE_NOT_FOUND
                     ? e
                     : new CommandException(
                             ExitStatus.of(e), CommandException.describe(e) + "; --resume continues from here");

@@ -11,6 +11,7 @@ import io.aitta.client.AittaException.Rejected.Kind;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyError;
 import io.grpc.Metadata;
 import io.grpc.Status;
@@ -24,11 +25,10 @@ import java.util.Set;
  * kv.proto.
  */
 public final class Failures {
-    private static final String OUTCOME_UNKNOWN = "OUTCOME_UNKNOWN";
     /**
      * Temporary rejections. A retry can succeed: the queue gets shorter, or the retry acknowledges earlier responses.
      */
-    private static final Set<String> TEMPORARY = Set.of("OVERLOADED", "SESSION_FULL");
+    private static final Set<ErrorReason> TEMPORARY = Set.of(ErrorReason.OVERLOADED, ErrorReason.SESSION_FULL);
 
     private Failures() {}
 
@@ -42,7 +42,7 @@ public final class Failures {
         Throwable cause = status.asRuntimeException(trailers);
         if (!sent) {
             return new Unavailable(
-                    "UNREACHABLE", "node " + node + " cannot be reached: " + whyEnded(status), null, cause);
+                    ErrorReason.UNREACHABLE, "node " + node + " cannot be reached: " + whyEnded(status), null, cause);
         }
         return of(error(status, trailers), changes, node, cause);
     }
@@ -54,7 +54,7 @@ public final class Failures {
      */
     static AittaException of(CallError error, boolean changes, Endpoint node, Throwable cause) {
         Status.Code code = Status.fromCodeValue(error.getCode()).getCode();
-        String reason = error.getReason().isEmpty() ? code.name() : error.getReason();
+        ErrorReason reason = error.getReason().isEmpty() ? reasonOf(code) : reasonNamed(error.getReason());
         String said = error.getMessage().isEmpty() ? code.name() : error.getMessage();
         Duration retryAfter = error.hasRetryMillis() ? Duration.ofMillis(error.getRetryMillis()) : null;
         Kind kind = rejectionKind(code);
@@ -66,7 +66,7 @@ public final class Failures {
         String nodeSaid = isLate && said.startsWith("CallOptions deadline")
                 ? "node " + node + " did not respond in time"
                 : "node " + node + ": " + said;
-        boolean saysWhat = !error.getReason().isEmpty() && !reason.equals(OUTCOME_UNKNOWN);
+        boolean saysWhat = !error.getReason().isEmpty() && reason != ErrorReason.OUTCOME_UNKNOWN;
         boolean nothingHappened = saysWhat && (code == Status.Code.UNAVAILABLE || isLate);
         if (!changes || nothingHappened) {
             return new Unavailable(reason, nodeSaid, retryAfter, cause);
@@ -76,7 +76,7 @@ public final class Failures {
         return new OutcomeUnknown(
                 nodeSaid,
                 isForgotten
-                        ? new Rejected(Kind.PRECONDITION, "SESSION_EXPIRED", said, null, error.getMetadataMap(), cause)
+                        ? new Rejected(Kind.PRECONDITION, ErrorReason.SESSION_EXPIRED, said, null, error.getMetadataMap(), cause)
                         : cause);
     }
 
@@ -119,16 +119,17 @@ public final class Failures {
     /** Converts the error of one key in a call for many keys. */
     public static AittaException of(KeyError error) {
         String message = error.getMessage().isEmpty() ? error.getReason() : error.getMessage();
+        ErrorReason reason = reasonNamed(error.getReason());
         return switch (error.getKind()) {
             case KIND_REJECTED ->
                 new Rejected(
-                        kindOf(error.getReason()),
-                        error.getReason(),
+                        kindOf(reason),
+                        reason,
                         message,
-                        TEMPORARY.contains(error.getReason()) ? Duration.ZERO : null,
+                        TEMPORARY.contains(reason) ? Duration.ZERO : null,
                         error.getMetadataMap(),
                         null);
-            case KIND_UNAVAILABLE -> new Unavailable(error.getReason(), message);
+            case KIND_UNAVAILABLE -> new Unavailable(reason, message);
             default -> new OutcomeUnknown(message);
         };
     }
@@ -145,11 +146,31 @@ public final class Failures {
     }
 
     /** A key's error has no gRPC code, only the reason. */
-    private static Kind kindOf(String reason) {
-        if (reason.startsWith("EMPTY_") || reason.startsWith("BAD_") || reason.endsWith("_TOO_LARGE")) {
-            return Kind.BAD_INPUT;
-        }
-        return reason.endsWith("_NOT_FOUND") ? Kind.NOT_FOUND : Kind.PRECONDITION;
+    private static Kind kindOf(ErrorReason reason) {
+        return switch (reason) {
+            case EMPTY_KEY, BAD_TIME_TO_LIVE, BAD_CONDITION -> Kind.BAD_INPUT;
+            case KEY_TOO_LARGE, VALUE_TOO_LARGE, REQUEST_TOO_LARGE, RESPONSE_TOO_LARGE -> Kind.BAD_INPUT;
+            case TABLE_NOT_FOUND -> Kind.NOT_FOUND;
+            default -> Kind.PRECONDITION;
+        };
+    }
+
+    /** Decodes a reason, which is sent by name, as google.rpc.ErrorInfo requires. */
+    static ErrorReason reasonNamed(String name) {
+        var value = ErrorReason.getDescriptor().findValueByName(name);
+        return value == null ? ErrorReason.UNRECOGNIZED : ErrorReason.valueOf(value);
+    }
+
+    /** The reason for a status without one, which comes from gRPC itself or from a proxy. */
+    private static ErrorReason reasonOf(Status.Code code) {
+        return switch (code) {
+            case DEADLINE_EXCEEDED -> ErrorReason.DEADLINE_EXCEEDED;
+            case UNAVAILABLE, CANCELLED -> ErrorReason.CONNECTION_LOST;
+            case UNIMPLEMENTED -> ErrorReason.METHOD_UNKNOWN;
+            case PERMISSION_DENIED -> ErrorReason.PERMISSION_DENIED;
+            case INTERNAL -> ErrorReason.INTERNAL;
+            default -> ErrorReason.ERROR_REASON_UNSPECIFIED;
+        };
     }
 
     /** Returns the message of the innermost cause, because gRPC's own text is only "io exception". */

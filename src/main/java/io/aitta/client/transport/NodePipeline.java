@@ -3,6 +3,7 @@ package io.aitta.client.transport;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineRequest;
@@ -73,7 +74,7 @@ final class NodePipeline {
             waitingCount.decrementAndGet();
             call.completeExceptionally(new Rejected(
                     Rejected.Kind.EXHAUSTED,
-                    "OVERLOADED",
+                    ErrorReason.OVERLOADED,
                     MAX_WAITING + " calls to node " + node + " are already waiting to be sent",
                     Duration.ofMillis(50),
                     Map.of(),
@@ -259,7 +260,7 @@ final class NodePipeline {
             calls.forEach((id, call) -> {
                 if (call.isLate(nowNanos) && calls.remove(id, call)) {
                     timedOut();
-                    call.lost("DEADLINE_EXCEEDED", "did not respond in time");
+                    call.lost(ErrorReason.DEADLINE_EXCEEDED, "did not respond in time");
                 }
             });
         }
@@ -317,7 +318,7 @@ final class NodePipeline {
             if (id > ending.callsRead()) {
                 call.notRead(ending.error());
             } else if (isSent) {
-                call.lost("CONNECTION_LOST", "disconnected before it responded: " + ending.why());
+                call.lost(ErrorReason.CONNECTION_LOST, "disconnected before it responded: " + ending.why());
             } else {
                 call.notSent(ending.why());
             }

@@ -5,6 +5,7 @@ import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
 import java.util.concurrent.CompletableFuture;
@@ -56,23 +57,23 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
 
     /** Fails a call that was never sent. */
     void notSent(String why) {
-        completeExceptionally(new Unavailable("UNREACHABLE", "node " + node + " cannot be reached: " + why));
+        completeExceptionally(new Unavailable(ErrorReason.UNREACHABLE, "node " + node + " cannot be reached: " + why));
     }
 
     /** Fails a call that the node had not read when it ended the session with this error. */
     void notRead(CallError error) {
-        boolean isOfAnother = error.getReason().equals("MESSAGE_TOO_LARGE")
+        boolean isOfAnother = Failures.reasonNamed(error.getReason()) == ErrorReason.MESSAGE_TOO_LARGE
                 && ((Message) request).getSerializedSize() + ENVELOPE_BYTES
                         <= Long.parseLong(error.getMetadataOrDefault("limit", "0"));
         completeExceptionally(
                 isOfAnother
                         ? new Unavailable(
-                                error.getReason(), "node " + node + " has rejected a message with other calls")
+                                ErrorReason.MESSAGE_TOO_LARGE, "node " + node + " has rejected a message with other calls")
                         : Failures.of(error, false, node, null));
     }
 
     /** Fails a call that was sent and will get no response. */
-    void lost(String reason, String why) {
+    void lost(ErrorReason reason, String why) {
         String message = "node " + node + " " + why;
         completeExceptionally(changes ? new OutcomeUnknown(message) : new Unavailable(reason, message));
     }

@@ -1,6 +1,6 @@
 package io.aitta.node.security;
 
-import io.aitta.node.security.AccessDenied.Reason;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 
 /** Accepts the tokens in a token file. The file can be replaced at any time, and the new one also applies to open connections. */
@@ -22,11 +22,11 @@ public final class TokenAuthorizer implements Authorizer {
     public Principal caller(String authorization) {
         if (authorization == null || authorization.isBlank()) {
             throw new AccessDenied(
-                    Reason.NO_TOKEN, "this node requires a token: send the header 'authorization: Bearer TOKEN'");
+                    ErrorReason.NO_TOKEN, "this node requires a token: send the header 'authorization: Bearer TOKEN'");
         }
         if (!authorization.regionMatches(true, 0, BEARER, 0, BEARER.length())) {
             throw new AccessDenied(
-                    Reason.NO_TOKEN, "the header 'authorization' must be the word Bearer, a space and a token");
+                    ErrorReason.NO_TOKEN, "the header 'authorization' must be the word Bearer, a space and a token");
         }
         String token = authorization.substring(BEARER.length()).strip();
         if (token.length() > Tokens.MAX_CHARACTERS) {
@@ -37,7 +37,7 @@ public final class TokenAuthorizer implements Authorizer {
 
     private static AccessDenied unknown() {
         return new AccessDenied(
-                Reason.UNKNOWN_TOKEN,
+                ErrorReason.UNKNOWN_TOKEN,
                 "this node does not know the token; it may have been revoked, or belong to another cluster");
     }
 
@@ -84,7 +84,7 @@ public final class TokenAuthorizer implements Authorizer {
             if (!holder.may(role, table)) {
                 String where = table.equals(Grant.ALL) ? "all tables" : "the table '" + shortened(table) + "'";
                 throw new AccessDenied(
-                        Reason.PERMISSION_DENIED,
+                        ErrorReason.PERMISSION_DENIED,
                         "the token of '" + holder.name() + "' lacks the role '" + role.word() + "' for " + where);
             }
         }

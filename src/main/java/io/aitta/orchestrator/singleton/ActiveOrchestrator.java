@@ -136,7 +136,7 @@ final class ActiveOrchestrator extends Phase {
                 asked.waiting().respond(new OrchestratorReply.Unknown(writer.obstacle()));
             } else {
                 work = null;
-                reject(asked.waiting(), rejected.reason(), rejected.message());
+                reject(asked.waiting(), new OrchestratorReply.Rejected(rejected.reason(), rejected.message()));
             }
         }
         return next();
@@ -338,7 +338,7 @@ final class ActiveOrchestrator extends Phase {
         if (rejected instanceof Work.Register register) {
             SharedState.reject(register.hello(), rejection.reason(), rejection.message());
         } else if (rejected instanceof Work.Asked asked) {
-            reject(asked.waiting(), rejection.reason().name(), rejection.message());
+            reject(asked.waiting(), OrchestratorReply.Rejected.of(rejection));
         }
     }
 
@@ -346,9 +346,9 @@ final class ActiveOrchestrator extends Phase {
      * Rejects a change. If the request was sent before and this orchestrator has not written an epoch yet, the reply is
      * that the outcome is unknown: an earlier orchestrator may still write the change.
      */
-    private void reject(Waiting waiting, String reason, String message) {
+    private void reject(Waiting waiting, OrchestratorReply.Rejected rejected) {
         boolean mayHaveHappened = !hasWritten && waiting.change().asking().again();
-        respond(waiting, new OrchestratorReply.Rejected(reason, message).unless(mayHaveHappened));
+        respond(waiting, rejected.unless(mayHaveHappened));
     }
 
     private void respond(Waiting waiting, OrchestratorReply response) {

@@ -1,6 +1,7 @@
 package io.aitta.orchestrator.singleton;
 
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 
 /**
@@ -38,7 +39,7 @@ final class ChangeQueue {
             return;
         }
         if (waiting.size() >= capacity) {
-            reject(change, "OVERLOADED", capacity + " changes of the topology wait already; try again later");
+            reject(change, ErrorReason.OVERLOADED, capacity + " changes of the topology wait already; try again later");
             return;
         }
         waiting.add(new Waiting(change, responseDeadline(asking.millisLeft(), nowNanos)));
@@ -51,7 +52,7 @@ final class ChangeQueue {
     }
 
     /** Rejects a change that was never started here. If an earlier orchestrator got it too, the outcome is unknown. */
-    private static void reject(Change change, String reason, String message) {
+    private static void reject(Change change, ErrorReason reason, String message) {
         var rejected = new OrchestratorReply.Rejected(reason, message);
         change.asking().replyTo().tell(rejected.unless(change.asking().again()));
     }
@@ -74,6 +75,6 @@ final class ChangeQueue {
 
     /** Rejects a request that has not begun. */
     static void rejectLate(Change change, String why) {
-        reject(change, "DEADLINE_EXCEEDED", "nothing was changed: " + why);
+        reject(change, ErrorReason.DEADLINE_EXCEEDED, "nothing was changed: " + why);
     }
 }

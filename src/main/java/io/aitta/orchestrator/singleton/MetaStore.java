@@ -19,6 +19,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.ErrorReason;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -64,7 +65,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         record HeadMoved() implements Written {}
 
         /** Nothing happened. */
-        record Rejected(String reason, String message) implements Written {}
+        record Rejected(ErrorReason reason, String message) implements Written {}
 
         /** The change may have happened, or may still happen. */
         record Unknown(String message) implements Written {}
@@ -248,7 +249,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
             return new Written.Unknown(unknown.message());
         }
         if (response instanceof Rejection rejected) {
-            return new Written.Rejected(rejected.reason().name(), rejected.message());
+            return new Written.Rejected(rejected.reason(), rejected.message());
         }
         try {
             Outcome outcome = Outcome.parseFrom(((WriteReply.Done) response).outcome());

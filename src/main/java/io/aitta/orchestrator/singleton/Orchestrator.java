@@ -164,7 +164,7 @@ public final class Orchestrator {
         }
 
         static void reject(Hello hello, Reason reason, String message) {
-            hello.replyTo().tell(new RegistrarMessage.JoinRejected(reason.name(), message));
+            hello.replyTo().tell(new RegistrarMessage.JoinRejected(reason, message));
         }
 
         /**

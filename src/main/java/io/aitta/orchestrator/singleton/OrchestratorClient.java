@@ -9,6 +9,7 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
 import java.time.Duration;
 import java.util.List;
@@ -37,7 +38,7 @@ public final class OrchestratorClient {
         record Found<T>(T past) implements HistoryReply<T> {}
 
         /** @param reason EPOCH_NOT_FOUND, or NO_QUORUM; a retry may succeed after the latter */
-        record Rejected<T>(String reason, String message) implements HistoryReply<T> {}
+        record Rejected<T>(ErrorReason reason, String message) implements HistoryReply<T> {}
     }
 
     /** The interval between retries. A running orchestrator responds earlier, or at the deadline. */
@@ -74,7 +75,7 @@ public final class OrchestratorClient {
         long millisLeft = millisTo(deadlineNanos);
         if (millisLeft <= 0) {
             return CompletableFuture.completedFuture(new OrchestratorReply.Rejected(
-                    "DEADLINE_EXCEEDED", "the deadline had passed before anything was done"));
+                    ErrorReason.DEADLINE_EXCEEDED, "the deadline had passed before anything was done"));
         }
         long responseDeadline = ChangeQueue.responseDeadline(millisLeft, System.nanoTime());
         String requestId = UUID.randomUUID().toString();
@@ -130,10 +131,10 @@ public final class OrchestratorClient {
                 return new HistoryReply.Found<>(found.topology());
             }
             if (loaded instanceof MetaStore.Loaded.Failed failed) {
-                return new HistoryReply.Rejected<>("NO_QUORUM", failed.message());
+                return new HistoryReply.Rejected<>(ErrorReason.NO_QUORUM, failed.message());
             }
             return new HistoryReply.Rejected<>(
-                    "EPOCH_NOT_FOUND",
+                    ErrorReason.EPOCH_NOT_FOUND,
                     "there is no epoch " + epoch + " yet; the newest is about "
                             + view.current().epoch());
         });
@@ -147,7 +148,7 @@ public final class OrchestratorClient {
         return meta.history(after, to)
                 .handle((changes, failure) -> failure == null
                         ? new HistoryReply.Found<>(changes)
-                        : new HistoryReply.Rejected<>("NO_QUORUM", String.valueOf(failure.getMessage())));
+                        : new HistoryReply.Rejected<>(ErrorReason.NO_QUORUM, String.valueOf(failure.getMessage())));
     }
 
     /**

@@ -317,7 +317,7 @@ final class ReconcilerLoop {
 
     void onPerformed(NodeId node, List<Declined> declined) {
         declined.forEach(one -> context.getLog()
-                .debug("Node {} has not done {}: {} ({})", node, one.command(), one.reason(), one.message()));
+                .debug("Node {} has not done {}: {}", node, one.command(), one.message()));
         askForReports(node);
         long next = System.nanoTime() + ASK_AFTER_COMMANDS_NANOS;
         askAgainNanos.put(node, next);

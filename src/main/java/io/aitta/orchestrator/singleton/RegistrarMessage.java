@@ -2,6 +2,7 @@ package io.aitta.orchestrator.singleton;
 
 import io.aitta.node.config.CborMessage;
 import io.aitta.orchestrator.membership.KnownCluster;
+import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Topology;
 
 /** Messages to a node's registrar. */
@@ -9,8 +10,8 @@ public sealed interface RegistrarMessage {
     /** The node belongs to the cluster. */
     record Welcome(KnownCluster cluster) implements RegistrarMessage, CborMessage {}
 
-    /** The node must not run with its current identity or data. The reason is stable. */
-    record JoinRejected(String reason, String message) implements RegistrarMessage, CborMessage {}
+    /** The node must not run with its current identity or data. */
+    record JoinRejected(Rejection.Reason reason, String message) implements RegistrarMessage, CborMessage {}
 
     // Messages that the registrar sends to itself.
 

@@ -8,7 +8,7 @@ import io.aitta.common.NodeId;
  * @param message human-readable: what was wrong and what would be right
  */
 public record Rejection(Reason reason, String message) {
-    /** Stable: the names are part of the public API. */
+    /** Clients get the {@code aitta.v1.ErrorReason} of the same name. The reasons for joining nodes have none. */
     public enum Reason {
         TABLE_EXISTS,
         BAD_TABLE_NAME,

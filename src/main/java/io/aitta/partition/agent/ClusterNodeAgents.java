@@ -57,7 +57,7 @@ public final class ClusterNodeAgents implements NodeAgents {
 
     private static List<Declined> timedOut(NodeId node, List<ReplicaCommand> commands) {
         return commands.stream()
-                .map(command -> new Declined(command, "NO_RESPONSE", "node " + node + " did not respond in time"))
+                .map(command -> new Declined(command, "node " + node + " did not respond in time"))
                 .toList();
     }
 

@@ -227,8 +227,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         whenResponded(responses, ask.limitMillis(), () -> {
             var declined = new ArrayList<Declined>();
             for (int i = 0; i < commands.size(); i++) {
-                var late = new Declined(
-                        commands.get(i), "NO_RESPONSE", "the replica on " + self + " did not respond in time");
+                var late = new Declined(commands.get(i), "the replica on " + self + " did not respond in time");
                 responses.get(i).getNow(Optional.of(late)).ifPresent(declined::add);
             }
             ask.replyTo().tell(new Performed(declined));
@@ -240,14 +239,12 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         var replica = command.primary().equals(self) ? replicas.get(command.partition()) : null;
         if (replica == null || replica.status().isEmpty() || replicas.isSuspended()) {
             return CompletableFuture.completedFuture(Optional.of(new Declined(
-                    command, "NO_REPLICA", "node " + self + " has no running replica of " + command.partition())));
+                    command, "node " + self + " has no running replica of " + command.partition())));
         }
         var known = node.topology().get();
         if (!MoveSteps.allows(known, command)) {
             return CompletableFuture.completedFuture(Optional.of(new Declined(
-                    command,
-                    "NOT_WANTED",
-                    "the topology of epoch " + known.epoch() + " does not ask for this change")));
+                    command, "the topology of epoch " + known.epoch() + " does not ask for this change")));
         }
         return replica.perform(command);
     }

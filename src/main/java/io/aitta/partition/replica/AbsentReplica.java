@@ -2,7 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.replica.PartitionAccess.Reason;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -119,13 +119,13 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private void keepOrReject(Replica.Request request) {
         long now = replicaContext.replicas().clock().nanos();
         if (!isToCome()) {
-            var reason = replicaContext.placements().isGone(id) ? Reason.PARTITION_NOT_FOUND : Reason.NO_PRIMARY;
+            var reason = replicaContext.placements().isGone(id) ? ErrorReason.PARTITION_NOT_FOUND : ErrorReason.NO_PRIMARY;
             String why = replicaContext.replicas().isSuspended() ? " has corrupt data, and runs" : " holds";
             request.reject(reason, "node " + replicaContext.self() + why + " no replica of " + id);
         } else if (request.isLate(now) || now - request.sinceNanos() > IDLE.toNanos()) {
             rejectAsNotStarted(request);
         } else if (waiting.isFull()) {
-            request.reject(Reason.OVERLOADED, WAITING + " requests wait for the replica of " + id + " to be started");
+            request.reject(ErrorReason.OVERLOADED, WAITING + " requests wait for the replica of " + id + " to be started");
         } else {
             waiting.stash(request);
             if (!timers.isTimerActive(Replica.Signal.TICK)) {
@@ -145,6 +145,6 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     }
 
     private void rejectAsNotStarted(Replica.Request request) {
-        request.reject(Reason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " was not started");
+        request.reject(ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " was not started");
     }
 }

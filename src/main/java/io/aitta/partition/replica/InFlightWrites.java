@@ -2,10 +2,10 @@ package io.aitta.partition.replica;
 
 import io.aitta.node.metrics.ReplicaMetrics;
 import io.aitta.node.metrics.WriteStages;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Replica.Write;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -147,7 +147,7 @@ final class InFlightWrites {
             if (same) {
                 tell(
                         batch.awaitingCommit(),
-                        new Rejection(Reason.NO_PRIMARY, "another primary took over before they were committed"));
+                        new Rejection(ErrorReason.NO_PRIMARY, "another primary took over before they were committed"));
             }
             return same;
         });

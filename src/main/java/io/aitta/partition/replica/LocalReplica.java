@@ -5,11 +5,11 @@ import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.Status;
@@ -341,7 +341,7 @@ public final class LocalReplica {
     /** The rejection of a read when the store fails, for example because a block is corrupt. */
     public Rejection unreadable(RuntimeException failure) {
         return new Rejection(
-                Reason.NO_PRIMARY,
+                ErrorReason.NO_PRIMARY,
                 "the replica of " + id + " on " + self + " could not be read: " + failure.getMessage());
     }
 

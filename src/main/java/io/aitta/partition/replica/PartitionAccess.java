@@ -10,6 +10,7 @@ import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,7 +91,7 @@ public interface PartitionAccess {
     }
 
     /** A possible response to every request: nothing was done, for this reason. */
-    record Rejection(Reason reason, String message)
+    record Rejection(ErrorReason reason, String message)
             implements WriteReply, GetReply, ScanReply, ChangesReply, CountReply {
         /**
          * The rejection when too few nodes can be reached.
@@ -100,33 +101,9 @@ public interface PartitionAccess {
          */
         public static Rejection unreachable(List<NodeId> stalled, String message) {
             return stalled.isEmpty()
-                    ? new Rejection(Reason.NO_QUORUM, message)
-                    : new Rejection(Reason.DISK_STALLED, "the disks of " + stalled + " hang, so " + message);
+                    ? new Rejection(ErrorReason.NO_QUORUM, message)
+                    : new Rejection(ErrorReason.DISK_STALLED, "the disks of " + stalled + " hang, so " + message);
         }
-    }
-
-    /** Stable reasons; their names are part of the API. */
-    enum Reason {
-        /** Too few of the partition's voters can be reached. A later retry may succeed. */
-        NO_QUORUM,
-        /** No primary was found in time. A later retry may succeed. */
-        NO_PRIMARY,
-        /** A queue is full. A later retry may succeed. */
-        OVERLOADED,
-        /** A disk is nearly full, and the write would add data; deletes are accepted. A later retry may succeed. */
-        DISK_FULL,
-        /** The disk of a node hangs. A retry at another node may succeed. */
-        DISK_STALLED,
-        /** The deadline passed before the work was begun. */
-        DEADLINE_EXCEEDED,
-        /** The topology has no such partition (any more). */
-        PARTITION_NOT_FOUND,
-        /** No replica that can be reached is as fresh as requested. A later retry may succeed. */
-        TOO_STALE,
-        /** The snapshot of this scan is closed. */
-        SCAN_EXPIRED,
-        /** The node is stopping. */
-        STOPPING
     }
 
     /** Receives the results of several writes. */

@@ -2,9 +2,9 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -56,7 +56,7 @@ final class ReadQueue {
     /** Serves, rejects or queues an incoming read. */
     void take(Replica.Read read) {
         if (read.isLate(local.nowNanos())) {
-            read.reject(Reason.DEADLINE_EXCEEDED, "the deadline passed before the read was begun");
+            read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the read was begun");
             return;
         }
         if (respond(read, () -> local.read(read.gets(), local.asChosen(read.level())))) {
@@ -64,7 +64,7 @@ final class ReadQueue {
         }
         int size = forPrimary.size() + sessions.size();
         if (size >= limits.queuedReads()) {
-            read.reject(Reason.OVERLOADED, "partition " + local.id() + " has " + size + " reads waiting");
+            read.reject(ErrorReason.OVERLOADED, "partition " + local.id() + " has " + size + " reads waiting");
         } else {
             (local.isAboutToReach(read.level()) ? sessions : forPrimary).add(read);
         }
@@ -121,7 +121,7 @@ final class ReadQueue {
         Predicate<Replica.Read> rejectedIfLate = read -> {
             boolean isLate = read.isLate(nowNanos);
             if (isLate) {
-                read.reject(Reason.NO_PRIMARY, message);
+                read.reject(ErrorReason.NO_PRIMARY, message);
             }
             return isLate;
         };
@@ -136,7 +136,7 @@ final class ReadQueue {
         });
     }
 
-    void rejectAll(Reason reason, String message) {
+    void rejectAll(ErrorReason reason, String message) {
         letSessionsWaitForPrimary();
         drainForPrimary(read -> read.reject(reason, message));
     }

@@ -8,7 +8,6 @@ import io.aitta.kv.Operations;
 import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.ReplicaState.Forwarding;
@@ -20,6 +19,7 @@ import io.aitta.partition.replica.ReplicaState.StopCause;
 import io.aitta.partition.replica.ReplicaState.Stopping;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
 import io.aitta.raft.PeerMessage;
@@ -89,7 +89,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
 
         /** Responds that nothing was done. */
-        default void reject(Reason reason, String message) {
+        default void reject(ErrorReason reason, String message) {
             replyTo().tell(new Settled(new Rejection(reason, message), List.of(range())));
         }
     }
@@ -378,7 +378,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (fitting < write.count()) {
             write.part(fitting, write.count())
                     .reject(
-                            Reason.OVERLOADED,
+                            ErrorReason.OVERLOADED,
                             "partition " + id + " has " + writes.count() + " writes of " + writes.bytes()
                                     + " bytes waiting");
         }
@@ -405,7 +405,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                     .replicas()
                     .disks()
                     .growthRejection(status.membership())
-                    .ifPresent(why -> writes.takeOut(Operations::adds, write -> write.reject(Reason.DISK_FULL, why)));
+                    .ifPresent(why -> writes.takeOut(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
         }
     }
 
@@ -460,7 +460,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onReturned(Returned returned) {
         proposing = null;
         if (returned.reason() == Effect.Reason.NO_QUORUM) {
-            returned.writes().forEach(write -> write.reject(Reason.NO_QUORUM, returned.message()));
+            returned.writes().forEach(write -> write.reject(ErrorReason.NO_QUORUM, returned.message()));
         } else {
             writes.putBack(returned.writes());
         }
@@ -497,7 +497,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var status = local.status().orElse(null);
         var stall = local.stalls.stall();
         if (stall.isPresent()) {
-            rejectAll(Reason.DISK_STALLED, stall.get().reason());
+            rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
         } else if (status == null) {
             // The topology may still name this node as primary. For _meta, it can only change if writes go on.
             (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
@@ -643,7 +643,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     private void forward(Request request, ReplicaRefs.Ref to) {
         if (request.hops() >= MAX_HOPS) {
-            request.reject(Reason.NO_PRIMARY, "forwarded " + MAX_HOPS + " times without finding the primary of " + id);
+            request.reject(ErrorReason.NO_PRIMARY, "forwarded " + MAX_HOPS + " times without finding the primary of " + id);
         } else {
             request.forward(to);
         }
@@ -658,7 +658,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             if (isPrimary) {
                 rejectLate(write);
             } else {
-                write.reject(Reason.NO_PRIMARY, message);
+                write.reject(ErrorReason.NO_PRIMARY, message);
             }
         });
         reads.expire(now, message);
@@ -667,10 +667,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     private static void rejectLate(Write write) {
-        write.reject(Reason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
+        write.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the write was begun");
     }
 
-    private void rejectAll(Reason reason, String message) {
+    private void rejectAll(ErrorReason reason, String message) {
         writes.drain(write -> write.reject(reason, message));
         reads.rejectAll(reason, message);
     }
@@ -826,7 +826,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var message = state.isRetired()
                 ? "the replica of " + id + " on " + replicaContext.self() + " was removed"
                 : "node " + replicaContext.self() + " is stopping";
-        rejectAll(Reason.STOPPING, message);
+        rejectAll(ErrorReason.STOPPING, message);
         return this;
     }
 }

@@ -538,7 +538,6 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             perform.response()
                     .complete(Optional.of(new Declined(
                             adminCommand,
-                            "OTHER_TERM",
                             replicaContext.self() + " is not primary in term " + adminCommand.term() + " but "
                                     + status.role() + " in term " + status.term())));
             return Effect().none();
@@ -556,8 +555,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 .findFirst();
         declined.ifPresent(ready.effects()::remove);
         return handleReady(ready, state, false, () -> perform.response()
-                .complete(declined.map(
-                        why -> new Declined(adminCommand, why.reason().name(), why.message()))));
+                .complete(declined.map(why -> new Declined(adminCommand, why.message()))));
     }
 
     private static Input inputOf(ReplicaCommand adminCommand) {

@@ -8,13 +8,13 @@ import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.routing.OpenScans.Snapshot;
 import io.aitta.partition.routing.OpenScans.Taken;
 import io.aitta.partition.routing.ScanServer.SnapshotId;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.Arrays;
 import java.util.concurrent.Executor;
@@ -82,7 +82,7 @@ public final class LocalScans {
             reply.accept(new ScanServer.NoSnapshot());
         } else {
             reply.accept(new Rejection(
-                    Reason.OVERLOADED,
+                    ErrorReason.OVERLOADED,
                     number == 0
                             ? "node " + self + " has too many open scans (aitta.scan.snapshots)"
                             : "another request is using the same scan"));
@@ -95,7 +95,7 @@ public final class LocalScans {
             executor.execute(() -> reply.accept(work(request, replica, snapshot)));
         } catch (RejectedExecutionException stopped) {
             openScans.end(snapshot);
-            reply.accept(new Rejection(Reason.STOPPING, "node " + self + " is stopping"));
+            reply.accept(new Rejection(ErrorReason.STOPPING, "node " + self + " is stopping"));
         }
     }
 

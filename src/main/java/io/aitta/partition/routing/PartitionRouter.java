@@ -15,6 +15,7 @@ import io.aitta.partition.replica.ReplicaRefs;
 import io.aitta.partition.replica.StallDetector.Stall;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.List;
@@ -216,7 +217,7 @@ public final class PartitionRouter implements PartitionAccess {
 
     private void send(PendingRequest request, Optional<NodeId> to, Sender sender) {
         if (request.deadlineNanos - nowNanos() <= 0) {
-            request.settle(new Rejection(Reason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
+            request.settle(new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
             return;
         }
         if (to.isEmpty()) {
@@ -226,7 +227,7 @@ public final class PartitionRouter implements PartitionAccess {
         var node = to.get();
         var stall = stall();
         if (stall.isPresent() && (node.equals(self) || stall.get().blocksThreads())) {
-            request.settle(new Rejection(Reason.DISK_STALLED, stall.get().reason()));
+            request.settle(new Rejection(ErrorReason.DISK_STALLED, stall.get().reason()));
             return;
         }
         long correlation = lastCorrelation.incrementAndGet();
@@ -244,7 +245,7 @@ public final class PartitionRouter implements PartitionAccess {
     private Rejection noRoute(PartitionId partition) {
         var holders = placements.holdersOf(partition);
         if (holders.isEmpty()) {
-            return new Rejection(Reason.PARTITION_NOT_FOUND, "there is no partition " + partition);
+            return new Rejection(ErrorReason.PARTITION_NOT_FOUND, "there is no partition " + partition);
         }
         return Rejection.unreachable(
                 holders.stream().filter(calls.health()::hasHungDisk).toList(),

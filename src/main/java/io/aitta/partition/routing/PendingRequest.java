@@ -6,13 +6,13 @@ import io.aitta.common.SizeLimits;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteObserver;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Replica;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -114,7 +114,7 @@ abstract class PendingRequest {
         @Override
         void settle(WriteReply given) {
             var rejection = given instanceof WriteReply.Unknown unknown
-                    ? new Rejection(Reason.NO_PRIMARY, unknown.message())
+                    ? new Rejection(ErrorReason.NO_PRIMARY, unknown.message())
                     : (Rejection) given;
             response.complete(isCausedByMissingPrimary(rejection) ? tooStale(rejection) : rejection);
         }
@@ -123,12 +123,12 @@ abstract class PendingRequest {
         private boolean isCausedByMissingPrimary(Rejection rejection) {
             return level instanceof ReadLevel.Eventual eventual
                     && eventual.maxStalenessMillis() > 0
-                    && (rejection.reason() == Reason.NO_PRIMARY || rejection.reason() == Reason.NO_QUORUM);
+                    && (rejection.reason() == ErrorReason.NO_PRIMARY || rejection.reason() == ErrorReason.NO_QUORUM);
         }
 
         private Rejection tooStale(Rejection rejection) {
             return new Rejection(
-                    Reason.TOO_STALE,
+                    ErrorReason.TOO_STALE,
                     "no replica of " + partition + " is known to be as fresh as "
                             + ((ReadLevel.Eventual) level).maxStalenessMillis()
                             + " ms, and its primary could not be asked: " + rejection.message());

@@ -1,7 +1,7 @@
 package io.aitta.partition.routing;
 
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 
@@ -13,7 +13,7 @@ import java.util.ArrayList;
 final class ResponseWindow {
     /** For a read whose deadline passed while it waited. */
     static final Rejection EXPIRED =
-            new Rejection(Reason.OVERLOADED, "this node is waiting for too much data from replicas; try again later");
+            new Rejection(ErrorReason.OVERLOADED, "this node is waiting for too much data from replicas; try again later");
 
     private record Waiter(long bytes, long deadlineNanos, Runnable start, Runnable expire) {}
 

@@ -10,12 +10,12 @@ import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.partition.routing.ScanServer.SnapshotId;
 import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -144,7 +144,7 @@ final class ScanRouter {
                 takeSnapshot();
             } else {
                 reject(
-                        Reason.SCAN_EXPIRED,
+                        ErrorReason.SCAN_EXPIRED,
                         "the snapshot for this scan of " + partition + " (" + snapshot
                                 + ") is gone: it was not used for a while, or its node was lost; begin the scan again,"
                                 + " or allow it to continue with newer data (relaxed)");
@@ -160,7 +160,7 @@ final class ScanRouter {
         private void findReplica(int attempt) {
             if (attempt > MAX_TRIES) {
                 reject(
-                        Reason.NO_PRIMARY,
+                        ErrorReason.NO_PRIMARY,
                         "asked " + MAX_TRIES + " times without finding a replica of " + partition
                                 + " that may serve the scan");
                 return;
@@ -177,7 +177,7 @@ final class ScanRouter {
                     });
         }
 
-        private void reject(Reason reason, String message) {
+        private void reject(ErrorReason reason, String message) {
             result.complete(new Rejection(reason, message));
         }
 
@@ -188,13 +188,13 @@ final class ScanRouter {
                 if (!(reply instanceof ScanServer.NoSnapshot)) {
                     result.complete(reply);
                 } else if (deadlineNanos - System.nanoTime() <= 0) {
-                    reject(Reason.NO_PRIMARY, "node " + target + " did not respond in time");
+                    reject(ErrorReason.NO_PRIMARY, "node " + target + " did not respond in time");
                 } else {
                     noSnapshot.run();
                 }
             };
             if (nanos <= 0) {
-                reject(Reason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun");
+                reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun");
             } else if (target.equals(self)) {
                 local.respond(requests.create(snapshot, null), then);
             } else {

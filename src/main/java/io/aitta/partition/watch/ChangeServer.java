@@ -5,10 +5,10 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.config.CborMessage;
 import io.aitta.partition.replica.LocalReplicas;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.Placements;
 import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -178,7 +178,7 @@ public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     }
 
     private static void reject(Pull pull, String message) {
-        pull.replyTo().tell(new ChangeAccess.Response.Rejected(new Rejection(Reason.TOO_STALE, message)));
+        pull.replyTo().tell(new ChangeAccess.Response.Rejected(new Rejection(ErrorReason.TOO_STALE, message)));
     }
 
     private Behavior<Command> onTerminated(Terminated terminated) {

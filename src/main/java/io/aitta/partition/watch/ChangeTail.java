@@ -5,7 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.partition.replica.PartitionAccess.Reason;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -140,7 +140,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             return;
         }
         if (request.ownOnly && !(source instanceof LocalChanges)) {
-            reject(request, Reason.TOO_STALE, "this node has no replica that is up to date");
+            reject(request, ErrorReason.TOO_STALE, "this node has no replica that is up to date");
         } else if (source == null || !begun) {
             open.add(request);
         } else if (request.after == ChangeRequest.INDEX_ONLY) {
@@ -219,7 +219,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         }
     }
 
-    private void reject(ChangeRequest request, Reason reason, String message) {
+    private void reject(ChangeRequest request, ErrorReason reason, String message) {
         request.respond(new ChangeAccess.Response.Rejected(new PartitionAccess.Rejection(reason, message)));
     }
 
@@ -351,7 +351,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (own) {
             waiters.removeAll().forEach(request -> {
                 if (request.ownOnly) {
-                    reject(request, Reason.TOO_STALE, reason);
+                    reject(request, ErrorReason.TOO_STALE, reason);
                 } else {
                     waiters.add(request);
                 }
@@ -391,7 +391,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
 
     private Behavior<Command> onReview() {
         if (wiring.placements().isGone(id)) {
-            rejectAll(Reason.PARTITION_NOT_FOUND, "partition " + id + " was removed");
+            rejectAll(ErrorReason.PARTITION_NOT_FOUND, "partition " + id + " was removed");
         }
         if (source instanceof LocalChanges own) {
             reviewOwn(own);
@@ -415,7 +415,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
                 > wiring.timeouts().unavailable().toNanos()) {
             boolean exists = !wiring.placements().holdersOf(id).isEmpty();
             rejectAll(
-                    exists ? Reason.NO_QUORUM : Reason.PARTITION_NOT_FOUND,
+                    exists ? ErrorReason.NO_QUORUM : ErrorReason.PARTITION_NOT_FOUND,
                     exists
                             ? "node " + wiring.self() + " reaches no replica of " + id + " that gets new changes"
                             : "there is no partition " + id);
@@ -449,7 +449,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         }
     }
 
-    private void rejectAll(Reason reason, String message) {
+    private void rejectAll(ErrorReason reason, String message) {
         var all = new ArrayList<>(waiters.removeAll());
         all.addAll(open);
         open.clear();
@@ -469,7 +469,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
         if (source != null) {
             leaveSource();
         }
-        rejectAll(Reason.STOPPING, "this node has stopped following " + id);
+        rejectAll(ErrorReason.STOPPING, "this node has stopped following " + id);
         return this;
     }
 }

@@ -3,7 +3,7 @@ package io.aitta.partition.watch;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
-import io.aitta.partition.replica.PartitionAccess.Reason;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -136,7 +136,7 @@ final class RemoteChanges implements ChangeSource {
 
     /** Whether only the old changes that this request needs are unreadable. Newer ones may be readable. */
     private static boolean concernsOnly(Request request, ChangeAccess.Response.Rejected rejected) {
-        return rejected.rejection().reason() == Reason.NO_PRIMARY
+        return rejected.rejection().reason() == ErrorReason.NO_PRIMARY
                 && !request.waiting()
                 && request.after() != ChangeRequest.INDEX_ONLY;
     }

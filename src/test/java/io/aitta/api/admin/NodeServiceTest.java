@@ -20,6 +20,7 @@ import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
@@ -184,9 +185,9 @@ class NodeServiceTest {
 
     @Test
     void a_dry_run_is_rejected_as_the_removal_would_be() {
-        assertThat(rejection(() -> remove("n001", false, true)).reason()).isEqualTo("NODE_NOT_EMPTY");
-        assertThat(rejection(() -> remove("n001", true, true)).reason()).isEqualTo("NODE_IS_UP");
-        assertThat(rejection(() -> remove("n009", false, true)).reason()).isEqualTo("NODE_NOT_FOUND");
+        assertThat(rejection(() -> remove("n001", false, true)).reason()).isEqualTo(ErrorReason.NODE_NOT_EMPTY);
+        assertThat(rejection(() -> remove("n001", true, true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
+        assertThat(rejection(() -> remove("n009", false, true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         assertThat(submitted).isEmpty();
     }
 

@@ -9,12 +9,12 @@ import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.ComparisonResult;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReplicaDigest;
 import io.aitta.storage.rocksdb.ContentDigest.Content;
 import java.lang.reflect.Proxy;
@@ -139,7 +139,7 @@ class ReplicaComparisonTest {
         for (var node : List.of("n001", "n002", "n003")) {
             digest(node, Digest.State.WAITING, "");
         }
-        writing = new Rejection(Reason.NO_PRIMARY, "no primary was found");
+        writing = new Rejection(ErrorReason.NO_PRIMARY, "no primary was found");
         var response = compare("");
         assertThat(response.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_NOT_COMPARED);
         assertThat(response.getReplicas(0).getMessage())
@@ -154,6 +154,6 @@ class ReplicaComparisonTest {
                 .build();
         assertThat(Responses.rejection(() -> comparison.compareReplicas(absent, Responses.soon()))
                         .reason())
-                .isEqualTo("PARTITION_NOT_FOUND");
+                .isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
     }
 }

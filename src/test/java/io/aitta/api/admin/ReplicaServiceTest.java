@@ -6,7 +6,6 @@ import static io.aitta.api.admin.Responses.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.node.health.ClusterHealth.NodeState;
@@ -34,6 +33,7 @@ import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ListMigrationsRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.MigrateRequest;
@@ -319,7 +319,7 @@ class ReplicaServiceTest {
 
     @Test
     void a_rejection_keeps_the_message_of_the_orchestrator() {
-        commandResponse = new OrchestratorReply.Rejected("ALREADY_A_REPLICA", "node n001 holds one");
+        commandResponse = new OrchestratorReply.Rejected(ErrorReason.ALREADY_A_REPLICA, "node n001 holds one");
         var request =
                 AddReplicaRequest.newBuilder().setTable("users").setNode("n001").build();
         assertThat(rejection(() -> replicas.addReplica(request, soon())))
@@ -341,7 +341,7 @@ class ReplicaServiceTest {
         assertThat(done(replicas.transferPrimary(transferTo("n002"), Responses.withinMillis(150)))
                         .getDone())
                 .isFalse();
-        commandResponse = new OrchestratorReply.Rejected("NOT_A_REPLICA", "n004 holds none");
+        commandResponse = new OrchestratorReply.Rejected(ErrorReason.NOT_A_REPLICA, "n004 holds none");
         assertThat(rejection(() -> replicas.transferPrimary(transferTo("n004"), soon())))
                 .isEqualTo(ApiException.of(ErrorReason.NOT_A_REPLICA, "n004 holds none"));
     }
@@ -355,7 +355,7 @@ class ReplicaServiceTest {
         assertThat(submitted).isEmpty();
         evolve(new TopologyEvent.BalancingPaused(true));
         var stale = RebalanceRequest.newBuilder().setExpectedEpoch(12).build();
-        assertThat(rejection(() -> replicas.rebalance(stale, soon())).reason()).isEqualTo("STALE_EPOCH");
+        assertThat(rejection(() -> replicas.rebalance(stale, soon())).reason()).isEqualTo(ErrorReason.STALE_EPOCH);
         done(replicas.rebalance(
                 RebalanceRequest.newBuilder()
                         .setTable("users")
@@ -407,11 +407,11 @@ class ReplicaServiceTest {
         var request = RecoverPartitionRequest.newBuilder().setTable("users").setAcceptLoss(true);
         assertThat(rejection(() -> replicas.recoverPartition(request.build(), soon()))
                         .reason())
-                .isEqualTo("NODE_NOT_UP");
+                .isEqualTo(ErrorReason.NODE_NOT_UP);
         nodes.replica("n003", report(Role.SECONDARY, 7, 95));
         var named = rejection(
                 () -> replicas.recoverPartition(request.addSurvivors("n004").build(), soon()));
-        assertThat(named.reason()).isEqualTo("NOT_A_REPLICA");
+        assertThat(named.reason()).isEqualTo(ErrorReason.NOT_A_REPLICA);
         assertThat(named.getMessage()).contains("n004", "n003");
         assertThat(submitted).isEmpty();
     }
@@ -428,7 +428,7 @@ class ReplicaServiceTest {
                 .build();
         group(N1, group, false, null, Map.of(N2, new Peer(new LogIndex(100), true, false, true), N3, lost, N4, lost));
         assertThat(rejection(() -> replicas.recoverPartition(request, soon())).reason())
-                .isEqualTo("RECOVERY_NOT_NEEDED");
+                .isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);
         group(N1, group, false, null, Map.of(N2, lost, N3, lost, N4, lost));
         done(replicas.recoverPartition(request, soon()));
         assertThat(submitted).containsExactly(new AdminCommand.RecoverPartition("users", 0, List.of(N1)));
@@ -466,7 +466,7 @@ class ReplicaServiceTest {
         nodes.replicas.clear();
         assertThat(rejection(() -> replicas.recoverPartition(request.build(), soon()))
                         .reason())
-                .isEqualTo("NODE_NOT_UP");
+                .isEqualTo(ErrorReason.NODE_NOT_UP);
     }
 
     // ---- helpers ------------------------------------------------------------------------------------------------

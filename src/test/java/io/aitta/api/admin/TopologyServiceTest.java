@@ -5,7 +5,6 @@ import static io.aitta.api.admin.Responses.rejection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -28,6 +27,7 @@ import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.proto.v1.DiffTopologyRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -120,7 +120,7 @@ class TopologyServiceTest {
             epoch -> CompletableFuture.completedFuture(
                     epoch.value() < epochs.size()
                             ? new HistoryReply.Found<>(epochs.get((int) epoch.value()))
-                            : new HistoryReply.Rejected<>("EPOCH_NOT_FOUND", "there is no epoch " + epoch + " yet")),
+                            : new HistoryReply.Rejected<>(ErrorReason.EPOCH_NOT_FOUND, "there is no epoch " + epoch + " yet")),
             (after, to) -> CompletableFuture.completedFuture(
                     new HistoryReply.Found<>(changes.subList((int) after.value(), (int) to.value()))));
 
@@ -161,7 +161,7 @@ class TopologyServiceTest {
                 .isEqualTo(ApiException.of(ErrorReason.EPOCH_NOT_FOUND, "there is no epoch 9 yet"));
         var none =
                 DiffTopologyRequest.newBuilder().setFromEpoch(1).setToEpoch(9).build();
-        assertThat(rejection(() -> history.diffTopology(none)).reason()).isEqualTo("EPOCH_NOT_FOUND");
+        assertThat(rejection(() -> history.diffTopology(none)).reason()).isEqualTo(ErrorReason.EPOCH_NOT_FOUND);
     }
 
     private void happens(TopologyEvent... events) {

@@ -4,7 +4,7 @@ import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
-import io.aitta.api.ErrorReason;
+import io.aitta.api.ApiException;
 import io.aitta.api.OpenServer;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -17,6 +17,7 @@ import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
@@ -293,11 +294,11 @@ class AdminRejectionsTest {
                 .build());
         assertThat(open.admin.ordered).last().isEqualTo(new AdminCommand.SetReplicas("_meta", 5));
         open.admin.response =
-                new OrchestratorReply.Rejected("NOT_ENOUGH_NODES", "n1 is the last node that could hold anything");
+                new OrchestratorReply.Rejected(ErrorReason.NOT_ENOUGH_NODES, "n1 is the last node that could hold anything");
         rejected(() -> call(DrainNodeRequest.newBuilder().setNode("n1").build()))
                 .with(Code.FAILED_PRECONDITION, "NOT_ENOUGH_NODES")
                 .saying("the last node");
-        open.admin.response = new OrchestratorReply.Rejected("PARTITION_NOT_FOUND", "no such one");
+        open.admin.response = new OrchestratorReply.Rejected(ErrorReason.PARTITION_NOT_FOUND, "no such one");
         rejected(() -> call(migrate("other", 3, "n1", "n2").build())).with(Code.NOT_FOUND, "PARTITION_NOT_FOUND");
     }
 
@@ -312,7 +313,7 @@ class AdminRejectionsTest {
     private static Nonsense no(Message.Builder request, String reason, String field, String says) {
         Code code = reason.equals("PARTITION_NOT_FOUND")
                 ? Code.NOT_FOUND
-                : Code.valueOf(ErrorReason.valueOf(reason).code.name());
+                : Code.valueOf(ApiException.of(ErrorReason.valueOf(reason), "").code().name());
         return new Nonsense(request.build(), code, reason, field, says);
     }
 

@@ -3,7 +3,7 @@ package io.aitta.api.grpc;
 import static io.aitta.api.Rejections.rejected;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.api.ErrorReason;
+import io.aitta.api.ApiException;
 import io.aitta.api.OpenServer;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -13,6 +13,7 @@ import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DescribeTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -97,10 +98,10 @@ class AdminServiceTest {
             mode = EnumSource.Mode.EXCLUDE,
             names = {"NODE_ID_IN_USE", "OTHER_CLUSTER", "NODE_REMOVED"})
     void every_rejection_of_an_admin_command_keeps_its_reason(Rejection.Reason reason) {
-        open.admin.response = new OrchestratorReply.Rejected(reason.name(), "because");
+        open.admin.response = OrchestratorReply.Rejected.of(new Rejection(reason, "because"));
         Code code = reason == Rejection.Reason.PARTITION_NOT_FOUND
                 ? Code.NOT_FOUND
-                : Code.valueOf(ErrorReason.valueOf(reason.name()).code.name());
+                : Code.valueOf(ApiException.of(ErrorReason.valueOf(reason.name()), "").code().name());
         rejected(() -> admin.createTable(create("t").build()))
                 .with(code, reason.name())
                 .saying("because");
@@ -108,9 +109,9 @@ class AdminServiceTest {
 
     @Test
     void an_orchestrator_that_cannot_write_counts_as_missing() {
-        open.admin.response = new OrchestratorReply.Rejected("NO_PRIMARY", "_meta has none");
+        open.admin.response = new OrchestratorReply.Rejected(ErrorReason.NO_PRIMARY, "_meta has none");
         rejected(() -> admin.createTable(create("t").build())).with(Code.UNAVAILABLE, "NO_ORCHESTRATOR");
-        open.admin.response = new OrchestratorReply.Rejected("NO_QUORUM", "of _meta");
+        open.admin.response = new OrchestratorReply.Rejected(ErrorReason.NO_QUORUM, "of _meta");
         rejected(() -> admin.createTable(create("t").build())).with(Code.UNAVAILABLE, "NO_QUORUM");
     }
 

@@ -20,6 +20,7 @@ import io.aitta.api.OpenServer;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.BackupProto;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.KvProto;
@@ -168,7 +169,7 @@ class WireTest {
     void a_malformed_deadline_is_rejected(String header) {
         var problem =
                 org.assertj.core.api.Assertions.catchThrowableOfType(ApiException.class, () -> Call.nanos(header));
-        assertThat(problem.reason()).isEqualTo("BAD_DEADLINE");
+        assertThat(problem.reason()).isEqualTo(ErrorReason.BAD_DEADLINE);
     }
 
     @Test

@@ -11,12 +11,12 @@ import com.google.protobuf.DynamicMessage;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.ErrorReason;
 import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.TokenAuthorizer;
 import io.aitta.node.security.TokenFile;
 import io.aitta.node.security.Tokens;
 import io.aitta.proto.v1.AdminProto;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.Socket;
@@ -134,12 +134,12 @@ class HttpAuditTest {
                     .header("Origin", "http://evil.example")
                     .POST(HttpRequest.BodyPublishers.noBody()));
             assertThat(onlyLine())
-                    .matches("rejected: who=anyone" + FROM_HERE + "action=\"http Migrate\" reason=ANOTHER_SITE .*");
+                    .matches("rejected: who=anyone" + FROM_HERE + "action=\"http Migrate\" reason=CROSS_SITE_REQUEST .*");
             logged.list.clear();
             assertThat(firstLine(server, "GET /metrics HTTP/1.1\r\nHost: evil.example\r\n\r\n"))
                     .contains(" 403 ");
             assertThat(onlyLine())
-                    .matches("rejected: who=anyone" + FROM_HERE + "action=\"http /metrics\" reason=STRANGE_HOST .*");
+                    .matches("rejected: who=anyone" + FROM_HERE + "action=\"http /metrics\" reason=HOST_NOT_ALLOWED .*");
         }
         logged.list.clear();
         HttpGuard strangersOnly = (request, wanted) -> HttpGuard.Verdict.rejected(

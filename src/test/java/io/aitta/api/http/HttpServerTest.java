@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
 import io.aitta.node.config.ConfigException;
+import io.aitta.proto.v1.ErrorReason;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.http.HttpRequest;

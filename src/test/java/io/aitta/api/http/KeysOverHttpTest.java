@@ -266,9 +266,9 @@ class KeysOverHttpTest {
     void pages_of_other_sites_can_neither_read_nor_write() throws Exception {
         table.set("private", "v").await();
 
-        http.put("private", "x", "Origin", "http://evil.example").assertError(403, "ANOTHER_SITE");
-        http.delete("private", "Origin", "null").assertError(403, "ANOTHER_SITE");
-        http.get("private", "Sec-Fetch-Site", "cross-site").assertError(403, "ANOTHER_SITE");
+        http.put("private", "x", "Origin", "http://evil.example").assertError(403, "CROSS_SITE_REQUEST");
+        http.delete("private", "Origin", "null").assertError(403, "CROSS_SITE_REQUEST");
+        http.get("private", "Sec-Fetch-Site", "cross-site").assertError(403, "CROSS_SITE_REQUEST");
         for (String method : new String[] {"GET", "PUT", "DELETE"}) {
             try (var rebound =
                     http.connect(method + " " + http.path("private") + " HTTP/1.1\r\nHost: evil.example\r\n\r\n")) {

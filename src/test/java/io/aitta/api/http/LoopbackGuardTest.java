@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.api.ApiException;
 import io.aitta.api.http.HttpGuard.Need;
 import io.aitta.api.http.HttpGuard.Wanted;
+import io.aitta.proto.v1.ErrorReason;
 import java.net.InetSocketAddress;
 import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
@@ -31,7 +32,7 @@ class LoopbackGuardTest {
     @EnumSource(Need.class)
     void remote_callers_may_call_health_checks(Need need) {
         assertThat(rejection("10.0.0.7", "10.0.0.1", need).map(rejection -> rejection.reason()))
-                .isEqualTo(need == Need.NOTHING ? Optional.empty() : Optional.of("NOT_ON_LOOPBACK"));
+                .isEqualTo(need == Need.NOTHING ? Optional.empty() : Optional.of(ErrorReason.NOT_ON_LOOPBACK));
     }
 
     @Test
@@ -50,7 +51,7 @@ class LoopbackGuardTest {
     @ValueSource(strings = {"evil.example", "127.0.0.1.evil.example", "localhost.evil.example", "a1"})
     void dns_rebinding_is_rejected(String host) {
         assertThat(rejection("127.0.0.1", host, Need.READ).map(rejection -> rejection.reason()))
-                .contains("STRANGE_HOST");
+                .contains(ErrorReason.HOST_NOT_ALLOWED);
     }
 
     private Optional<ApiException> rejection(String caller, String host, Need need) {

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
-import io.aitta.api.ErrorReason;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.SetRequest;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -35,7 +35,9 @@ class WriteOutcomeStatusTest {
     }
 
     @ParameterizedTest
-    @EnumSource(ErrorReason.class)
+    @EnumSource(
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"ERROR_REASON_UNSPECIFIED", "UNRECOGNIZED"})
     void only_an_unknown_outcome_is_504_and_only_a_bug_is_500(ErrorReason reason) {
         int status = new KeyClient(new InetSocketAddress(open.port()), "t")
                 .put(reason.name(), "v")

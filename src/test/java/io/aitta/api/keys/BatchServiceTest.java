@@ -9,10 +9,10 @@ import io.aitta.api.FakePartitions;
 import io.aitta.api.OpenServer;
 import io.aitta.common.KeyHash;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.v1.Acknowledgement;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyDelete;
 import io.aitta.proto.v1.KeyError;
 import io.aitta.proto.v1.KeyRead;
@@ -66,7 +66,7 @@ class BatchServiceTest {
                 .getSet()
                 .getKey()
                 .toStringUtf8()) {
-            case "refused" -> CompletableFuture.completedFuture(new Rejection(Reason.NO_QUORUM, "one of three is up"));
+            case "refused" -> CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "one of three is up"));
             case "unknown" -> CompletableFuture.completedFuture(new WriteReply.Unknown("timed out"));
             default -> null;
         };
@@ -85,7 +85,7 @@ class BatchServiceTest {
         kv.multiSet(multiSet(keys, "v"));
         open.partitions.onRead = (partition, wanted) -> partition.partition() != 3
                 ? null
-                : CompletableFuture.completedFuture(new Rejection(Reason.NO_PRIMARY, "none yet"));
+                : CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_PRIMARY, "none yet"));
         List<KeyRead> reads = kv.multiGet(multiGet(keys)).getReadsList();
         for (int i = 0; i < 50; i++) {
             boolean unreadable = KeyHash.partitionOf(keys.get(i).getBytes(), 16) == 3;
@@ -241,7 +241,7 @@ class BatchServiceTest {
         kv.multiSet(multiSet(List.of("there"), "v"));
         open.partitions.onWrite = (partition, operation) ->
                 operation.getDelete().getKey().toStringUtf8().equals("refused")
-                        ? CompletableFuture.completedFuture(new Rejection(Reason.OVERLOADED, "full"))
+                        ? CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, "full"))
                         : null;
         var deletes = kv.multiDelete(multiDelete("there", "refused", "missing")).getDeletesList();
         assertThat(deletes.get(0).getExisted()).isTrue();

@@ -13,11 +13,11 @@ import io.aitta.api.OpenServer;
 import io.aitta.api.Rejections;
 import io.aitta.common.KeyHash;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.KvGrpc;
@@ -184,8 +184,12 @@ class KvServiceTest {
     }
 
     @ParameterizedTest
-    @EnumSource(Reason.class)
-    void every_rejection_of_a_partition_keeps_its_name(Reason reason) {
+    @EnumSource(
+            names = {
+                "NO_QUORUM", "NO_PRIMARY", "DISK_STALLED", "PARTITION_NOT_FOUND", "TOO_STALE", "STOPPING", "OVERLOADED",
+                "DISK_FULL", "SCAN_EXPIRED", "DEADLINE_EXCEEDED"
+            })
+    void every_rejection_of_a_partition_keeps_its_name(ErrorReason reason) {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(rejectedWrite(reason));
         open.partitions.onRead =
                 (partition, keys) -> CompletableFuture.completedFuture(new Rejection(reason, "because"));
@@ -195,14 +199,14 @@ class KvServiceTest {
                         Code.UNAVAILABLE;
                     case OVERLOADED, DISK_FULL -> Code.RESOURCE_EXHAUSTED;
                     case SCAN_EXPIRED -> Code.FAILED_PRECONDITION;
-                    case DEADLINE_EXCEEDED -> Code.DEADLINE_EXCEEDED;
+                    default -> Code.DEADLINE_EXCEEDED;
                 };
         var rejections =
                 new Rejections[] {rejected(() -> kv.set(set("k", "v").build())), rejected(() -> kv.get(get("k").build()))
                 };
         for (var rejection : rejections) {
             rejection.with(code, reason.name()).saying("because");
-            if (reason != Reason.DEADLINE_EXCEEDED && reason != Reason.SCAN_EXPIRED) {
+            if (reason != ErrorReason.DEADLINE_EXCEEDED && reason != ErrorReason.SCAN_EXPIRED) {
                 rejection.toBeRetried();
             }
         }
@@ -221,7 +225,7 @@ class KvServiceTest {
     void what_a_replica_rejects_when_applying_passes_through() {
         var rejection = Outcome.newBuilder()
                 .setRejected(RejectedOutcome.newBuilder()
-                        .setReason("SESSION_EXPIRED")
+                        .setReason(ErrorReason.SESSION_EXPIRED)
                         .setMessage("begin a new one")
                         .setSessionsFromMillis(77));
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
@@ -270,7 +274,7 @@ class KvServiceTest {
                 .toBeRetried();
     }
 
-    private static WriteReply rejectedWrite(Reason reason) {
+    private static WriteReply rejectedWrite(ErrorReason reason) {
         return new Rejection(reason, "because");
     }
 }

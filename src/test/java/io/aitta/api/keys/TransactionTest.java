@@ -139,7 +139,7 @@ class TransactionTest {
                         .addThenOperations(ofSet("b\n'", "v"))
                         .addThenOperations(ofGet("b\n'"))
                         .build()))
-                .with(Code.INVALID_ARGUMENT, "KEYS_NOT_TOGETHER")
+                .with(Code.INVALID_ARGUMENT, "CROSS_PARTITION")
                 .saying("'a' is in partition " + ofA, "'b\\x0a\\x27' is in partition " + ofB);
         assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())
                 .hasSize(5)
@@ -163,7 +163,7 @@ class TransactionTest {
             request.addThenOperations(ofGet(i + "x".repeat(1_000)));
         }
         var rejection = rejected(() -> kv.transaction(request.build()))
-                .with(Code.INVALID_ARGUMENT, "KEYS_NOT_TOGETHER")
+                .with(Code.INVALID_ARGUMENT, "CROSS_PARTITION")
                 .saying("more");
         assertThat(rejection.failure().getStatus().getDescription()).hasSizeLessThan(1_000);
         assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())

@@ -8,11 +8,11 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SetOperation;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Topology;
@@ -72,7 +72,7 @@ class RedisServerTest {
         client.send("SET", "soon", "2");
         client.send("GET", "soon");
         client.send("PING");
-        late.complete(new Rejection(Reason.DISK_FULL, "disk full"));
+        late.complete(new Rejection(ErrorReason.DISK_FULL, "disk full"));
         assertThat(client.reply()).isEqualTo("-OOM disk full");
         assertThat(client.reply()).isEqualTo("OK");
         assertThat(client.reply()).isEqualTo("2");
@@ -212,7 +212,7 @@ class RedisServerTest {
             var stamp = operation.getSession();
             return stamp.getSequence() < stamp.getAcknowledgedBelow() + 3
                     ? null
-                    : CompletableFuture.completedFuture(new Rejection(Reason.OVERLOADED, "no more at once"));
+                    : CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, "no more at once"));
         };
         client.write("INCR few\r\n".repeat(200));
         for (long i = 1; i <= 200; i++) {
@@ -259,7 +259,7 @@ class RedisServerTest {
     void aWriteThatIsSentAgainDoesNotComeAfterALaterOne() {
         var tries = new AtomicInteger();
         open.partitions.onWrite = (partition, operation) -> switch (tries.incrementAndGet()) {
-            case 1 -> CompletableFuture.completedFuture(new Rejection(Reason.OVERLOADED, "no more at once"));
+            case 1 -> CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, "no more at once"));
             case 2 -> {
                 open.partitions.apply(partition, operation);
                 yield CompletableFuture.completedFuture(new WriteReply.Unknown("its response was lost"));
@@ -275,7 +275,7 @@ class RedisServerTest {
     @Test
     void aPartitionThatStaysUnavailableIsReportedSoon() {
         open.partitions.onWrite = (partition, operation) ->
-                CompletableFuture.completedFuture(new Rejection(Reason.NO_PRIMARY, "nobody there"));
+                CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_PRIMARY, "nobody there"));
         assertThat(client.call("SET", "a", "1")).isEqualTo("-CLUSTERDOWN nobody there");
         assertThat(client.call("PING")).isEqualTo("PONG");
     }
@@ -287,7 +287,7 @@ class RedisServerTest {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
                 tries.incrementAndGet() == 1
                         ? new WriteReply.Unknown("its node was lost")
-                        : new Rejection(Reason.NO_PRIMARY, "nobody there"));
+                        : new Rejection(ErrorReason.NO_PRIMARY, "nobody there"));
         assertThat(client.call("INCR", "a"))
                 .isEqualTo("-UNKNOWN the write may or may not have been done: nobody there");
     }
@@ -327,7 +327,7 @@ class RedisServerTest {
             last.send("SET", "a", "1");
             arrived.join();
             var closed = closing.server.close(Duration.ofSeconds(10)).toCompletableFuture();
-            late.complete(new Rejection(Reason.DISK_FULL, "disk full"));
+            late.complete(new Rejection(ErrorReason.DISK_FULL, "disk full"));
             assertThat(last.reply()).isEqualTo("-OOM disk full");
             assertThat(last.isClosed()).isTrue();
             closed.join();

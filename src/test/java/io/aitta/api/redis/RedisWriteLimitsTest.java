@@ -13,10 +13,10 @@ import io.aitta.node.config.RedisSettings;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.v1.ErrorReason;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
@@ -42,8 +42,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 class RedisWriteLimitsTest {
     private static final WriteReply LOST = new WriteReply.Unknown("its response was lost");
-    private static final WriteReply FULL = new Rejection(Reason.OVERLOADED, "queue full");
-    private static final WriteReply AWAY = new Rejection(Reason.NO_QUORUM, "no majority");
+    private static final WriteReply FULL = new Rejection(ErrorReason.OVERLOADED, "queue full");
+    private static final WriteReply AWAY = new Rejection(ErrorReason.NO_QUORUM, "no majority");
 
     private final OpenRedisServer open = new OpenRedisServer(FakeTopology.of(3, "default", 16), PortSecurity.NONE, 8);
     private final RespClient client = open.client();

@@ -9,6 +9,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import net.jqwik.api.Assume;
 import net.jqwik.api.ForAll;
@@ -77,7 +78,7 @@ class CursorTest {
     private static void rejects(byte[] bytes, RangePart part) {
         assertThatThrownBy(() -> Cursor.decode(ByteString.copyFrom(bytes), TABLE, part))
                 .isInstanceOfSatisfying(ApiException.class, rejected -> assertThat(rejected.reason())
-                        .isEqualTo("BAD_CURSOR"));
+                        .isEqualTo(ErrorReason.BAD_CURSOR));
     }
 
     private static RangePart part(String prefix) {

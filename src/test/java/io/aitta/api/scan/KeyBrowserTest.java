@@ -12,6 +12,7 @@ import io.aitta.api.TestCalls;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.BrowsedKey;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import org.junit.jupiter.api.Test;
@@ -72,7 +73,7 @@ class KeyBrowserTest {
         "default, '', 10, 'AAAA', BAD_CURSOR, after",
         "default, '\\q', 10, '', BAD_RANGE, prefix",
     })
-    void what_is_wrong_is_named(String table, String prefix, int limit, String after, String reason, String field) {
+    void what_is_wrong_is_named(String table, String prefix, int limit, String after, ErrorReason reason, String field) {
         var failure = catchThrowable(() -> page(BrowseKeysRequest.newBuilder()
                 .setTable(table)
                 .setPrefix(prefix)

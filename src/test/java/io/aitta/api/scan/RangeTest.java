@@ -7,7 +7,6 @@ import com.google.protobuf.ByteString;
 import com.google.rpc.ErrorInfo;
 import io.aitta.api.OpenServer;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
@@ -15,6 +14,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.DeleteRangeRequest;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.FlushRequest;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.KvGrpc;
@@ -36,7 +36,7 @@ class RangeTest {
                     .build()
                     .toByteArray(),
             11);
-    private static final WriteReply NO_QUORUM = new Rejection(Reason.NO_QUORUM, "only a minority");
+    private static final WriteReply NO_QUORUM = new Rejection(ErrorReason.NO_QUORUM, "only a minority");
 
     private final OpenServer open = new OpenServer();
     private final KvGrpc.KvBlockingStub kv = KvGrpc.newBlockingStub(open.channel);
@@ -136,7 +136,7 @@ class RangeTest {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
                 switch (partition.partition()) {
                     case 2 -> new WriteReply.Unknown("node n2 was lost");
-                    case 5 -> rejectedWhenApplied("SESSION_REUSED");
+                    case 5 -> rejectedWhenApplied(ErrorReason.SESSION_REUSED);
                     default -> DONE;
                 });
         rejected(() -> kv.flush(FlushRequest.newBuilder().setTable("default").build()))
@@ -146,12 +146,12 @@ class RangeTest {
                         "14 of 16 partitions are done",
                         "send the request with an unused sequence");
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
-                partition.partition() == 5 ? rejectedWhenApplied("SESSION_EXPIRED") : DONE);
+                partition.partition() == 5 ? rejectedWhenApplied(ErrorReason.SESSION_EXPIRED) : DONE);
         rejected(() -> kv.deleteRange(removal("a").build()))
                 .with(Code.UNKNOWN, "OUTCOME_UNKNOWN")
                 .saying("SESSION_EXPIRED in partition 5", "in a new session");
         open.partitions.onWrite =
-                (partition, operation) -> CompletableFuture.completedFuture(rejectedWhenApplied("SESSION_REUSED"));
+                (partition, operation) -> CompletableFuture.completedFuture(rejectedWhenApplied(ErrorReason.SESSION_REUSED));
         rejected(() -> kv.deleteRange(removal("a").build())).with(Code.FAILED_PRECONDITION, "SESSION_REUSED");
     }
 
@@ -159,19 +159,19 @@ class RangeTest {
     @Test
     void when_one_partition_has_forgotten_the_session_the_error_has_the_earliest_new_one() {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(
-                partition.partition() == 5 ? rejectedWhenApplied("SESSION_EXPIRED") : DONE);
+                partition.partition() == 5 ? rejectedWhenApplied(ErrorReason.SESSION_EXPIRED) : DONE);
         var rejection = rejected(() -> kv.deleteRange(removal("a").build())).with(Code.UNKNOWN, "OUTCOME_UNKNOWN");
         assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())
                 .containsEntry("sessions_from_millis", "77");
     }
 
-    private static WriteReply rejectedWhenApplied(String reason) {
+    private static WriteReply rejectedWhenApplied(ErrorReason reason) {
         return new WriteReply.Done(
                 Outcome.newBuilder()
                         .setRejected(RejectedOutcome.newBuilder()
                                 .setReason(reason)
                                 .setMessage("no")
-                                .setSessionsFromMillis(reason.equals("SESSION_EXPIRED") ? 77 : 0))
+                                .setSessionsFromMillis(reason == ErrorReason.SESSION_EXPIRED ? 77 : 0))
                         .build()
                         .toByteArray(),
                 11);
@@ -200,7 +200,7 @@ class RangeTest {
     @Test
     void a_count_needs_all_partitions() {
         open.partitions.scans.onCount =
-                partition -> partition.partition() == 3 ? new Rejection(Reason.NO_QUORUM, "only a minority") : null;
+                partition -> partition.partition() == 3 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
         rejected(() -> kv.count(CountRequest.newBuilder().setTable("default").build()))
                 .with(Code.UNAVAILABLE, "NO_QUORUM");
     }

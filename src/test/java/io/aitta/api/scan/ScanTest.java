@@ -10,8 +10,8 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.StreamReader;
 import io.aitta.kv.Value;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ScanEntry;
@@ -197,7 +197,7 @@ class ScanTest {
     void keys_found_before_an_error_are_returned_and_the_error_comes_with_the_next_page() {
         put("k", 64);
         scans.onScan =
-                ask -> ask.partition().partition() == 5 ? new Rejection(Reason.NO_QUORUM, "only a minority") : null;
+                ask -> ask.partition().partition() == 5 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
         var page = kv.scanPage(whole().build());
         assertThat(page.getEntriesCount()).isPositive();
         rejected(() -> kv.scanPage(whole().setCursor(page.getCursor()).build()))

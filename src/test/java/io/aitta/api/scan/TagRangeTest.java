@@ -20,7 +20,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -30,6 +29,7 @@ import io.aitta.proto.v1.CountRequest;
 import io.aitta.proto.v1.CountResponse;
 import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteRangeResponse;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
@@ -153,12 +153,12 @@ class TagRangeTest {
     @Test
     void whatWasRejectedBeforeAnythingWasRemovedHasNotHappened() {
         set("{42}", "v");
-        partitions.scans.onScan = ask -> new Rejection(Reason.NO_QUORUM, "only a minority");
-        assertThat(problem(tagged(KeyRange.newBuilder()), in(20)).reason()).isEqualTo("NO_QUORUM");
-        assertThat(problem(tagged(KeyRange.newBuilder()), in(0)).reason()).isEqualTo("DEADLINE_EXCEEDED");
+        partitions.scans.onScan = ask -> new Rejection(ErrorReason.NO_QUORUM, "only a minority");
+        assertThat(problem(tagged(KeyRange.newBuilder()), in(20)).reason()).isEqualTo(ErrorReason.NO_QUORUM);
+        assertThat(problem(tagged(KeyRange.newBuilder()), in(0)).reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
         partitions.scans.onScan = this::scanWhatIsStored;
-        partitions.onWrite = (partition, operation) -> rejecting(Reason.OVERLOADED);
-        assertThat(problem(tagged(KeyRange.newBuilder()), in(20)).reason()).isEqualTo("OVERLOADED");
+        partitions.onWrite = (partition, operation) -> rejecting(ErrorReason.OVERLOADED);
+        assertThat(problem(tagged(KeyRange.newBuilder()), in(20)).reason()).isEqualTo(ErrorReason.OVERLOADED);
         assertThat(partitions.scans.snapshots).isEmpty();
     }
 
@@ -168,7 +168,7 @@ class TagRangeTest {
             set("{42}" + i, "v");
         }
         partitions.onWrite =
-                (partition, operation) -> partitions.writes.size() == 6 ? rejecting(Reason.NO_PRIMARY) : null;
+                (partition, operation) -> partitions.writes.size() == 6 ? rejecting(ErrorReason.NO_PRIMARY) : null;
         var problem = problem(tagged(KeyRange.newBuilder()), in(20));
         assertThat(problem.isOutcomeUnknown()).isTrue();
         assertThat(problem.code()).isEqualTo(Code.UNKNOWN);
@@ -244,7 +244,7 @@ class TagRangeTest {
                 return null;
             }
             return random.nextBoolean()
-                    ? rejecting(Reason.OVERLOADED)
+                    ? rejecting(ErrorReason.OVERLOADED)
                     : CompletableFuture.completedFuture(new WriteReply.Unknown("lost"));
         };
         var prefix = Requests.utf8(random.nextInt(3) == 0 ? "a" : "");
@@ -318,7 +318,7 @@ class TagRangeTest {
             return scanWhatIsStored(ask);
         };
         var failure = catchThrowable(() -> counted(count()));
-        assertThat(ApiException.of(failure).reason()).isEqualTo("NO_PRIMARY");
+        assertThat(ApiException.of(failure).reason()).isEqualTo(ErrorReason.NO_PRIMARY);
         assertThat(counted(count()).getKeys()).isEqualTo(10);
     }
 
@@ -402,7 +402,7 @@ class TagRangeTest {
                 ranges.deleteRange(request.build(), call).toCompletableFuture().join()));
     }
 
-    private static CompletableFuture<WriteReply> rejecting(Reason reason) {
+    private static CompletableFuture<WriteReply> rejecting(ErrorReason reason) {
         return CompletableFuture.completedFuture(new Rejection(reason, "not now"));
     }
 

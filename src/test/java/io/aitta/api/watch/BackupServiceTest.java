@@ -13,7 +13,6 @@ import io.aitta.client.AittaException;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.Change;
@@ -21,6 +20,7 @@ import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.BackupGrpc;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
@@ -256,7 +256,7 @@ class BackupServiceTest {
                                 .build())
                         .next())
                 .with(Code.INVALID_ARGUMENT, "BAD_PARTITIONS");
-        scans.onScan = ask -> new Rejection(Reason.NO_PRIMARY, "nobody");
+        scans.onScan = ask -> new Rejection(ErrorReason.NO_PRIMARY, "nobody");
         rejected(() -> stub.readPartition(ReadPartitionRequest.newBuilder()
                                 .setTable("default")
                                 .build())
@@ -300,7 +300,7 @@ class BackupServiceTest {
                 assertThat(records.get(records.size() - 1).hasEnd()).isTrue();
             }
             scans.onScan =
-                    ask -> ask.query().snapshot().isEmpty() ? null : new Rejection(Reason.SCAN_EXPIRED, "too slow");
+                    ask -> ask.query().snapshot().isEmpty() ? null : new Rejection(ErrorReason.SCAN_EXPIRED, "too slow");
             try (var stream = client.readPartition("default", PARTITION, Optional.empty())) {
                 assertThatThrownBy(() -> {
                             while (stream.next(Duration.ofSeconds(10)).isPresent()) {

@@ -12,8 +12,8 @@ import io.aitta.api.StreamReader;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.node.config.LimitSettings;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.WatchRequest;
@@ -310,7 +310,7 @@ class ChangeWatchTest {
         var watcher = watch(WatchRequest.newBuilder(), 10);
         watcher.stands();
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
-        open.changes.rejectAll(Reason.NO_QUORUM);
+        open.changes.rejectAll(ErrorReason.NO_QUORUM);
         Eventually.holds(() -> assertThat(watcher.failure).isNotNull());
         new Rejections(watcher.failure).with(Code.UNAVAILABLE, "NO_QUORUM").toBeRetried();
 
@@ -318,7 +318,7 @@ class ChangeWatchTest {
         other.stands();
         Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS));
         open.topology.publish(FakeTopology.of(4, "another", 16));
-        open.changes.rejectAll(Reason.PARTITION_NOT_FOUND);
+        open.changes.rejectAll(ErrorReason.PARTITION_NOT_FOUND);
         Eventually.holds(() -> assertThat(other.failure).isNotNull());
         new Rejections(other.failure).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
     }

@@ -9,6 +9,7 @@ import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.GetResponse;
 import io.aitta.proto.v1.KvGrpc;
@@ -193,7 +194,7 @@ class TransportTest {
                 .toCompletableFuture();
         AittaException failure = failure(call);
         assertThat(failure).isInstanceOf(Unavailable.class);
-        assertThat(failure.reason()).isEqualTo("UNREACHABLE");
+        assertThat(failure.reason()).isEqualTo(ErrorReason.UNREACHABLE);
     }
 
     @Test

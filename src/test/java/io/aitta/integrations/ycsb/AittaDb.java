@@ -156,7 +156,7 @@ public final class AittaDb extends DB {
     private static Status status(AittaException e) {
         return e instanceof AittaException.Unavailable
                 ? Status.SERVICE_UNAVAILABLE
-                : new Status(e.reason(), e.getMessage());
+                : new Status(e.reason().name(), e.getMessage());
     }
 
     /** A table of the benchmark is a key prefix in one Aitta table. */

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
-import io.aitta.node.security.AccessDenied.Reason;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
@@ -27,23 +27,23 @@ class TokenAuthorizerTest {
 
     @Test
     void no_token_and_an_unknown_one_are_told_apart_and_neither_is_repeated() {
-        assertThat(denied(() -> access.caller(null))).startsWith(Reason.NO_TOKEN + ": ");
+        assertThat(denied(() -> access.caller(null))).startsWith(ErrorReason.NO_TOKEN + ": ");
         assertThat(denied(() -> access.caller("Basic " + old)))
-                .startsWith(Reason.NO_TOKEN + ": ")
+                .startsWith(ErrorReason.NO_TOKEN + ": ")
                 .doesNotContain(old);
         assertThat(denied(() -> access.caller("Bearer " + young)))
-                .startsWith(Reason.UNKNOWN_TOKEN + ": ")
+                .startsWith(ErrorReason.UNKNOWN_TOKEN + ": ")
                 .doesNotContain(young);
         assertThat(denied(() -> access.caller("Bearer " + "x".repeat(100_000))))
-                .startsWith(Reason.UNKNOWN_TOKEN + ": ");
+                .startsWith(ErrorReason.UNKNOWN_TOKEN + ": ");
     }
 
     @Test
     void revoking_a_token_affects_open_connections() {
         var caller = access.caller("bearer " + old);
         access.replace(file("app " + Tokens.hashed(young) + " read-write:mine"));
-        assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine"))).startsWith(Reason.UNKNOWN_TOKEN + ": ");
-        assertThat(denied(caller::requireKnown)).startsWith(Reason.UNKNOWN_TOKEN + ": ");
+        assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine"))).startsWith(ErrorReason.UNKNOWN_TOKEN + ": ");
+        assertThat(denied(caller::requireKnown)).startsWith(ErrorReason.UNKNOWN_TOKEN + ": ");
         assertThatCode(() -> access.caller("Bearer " + young)).doesNotThrowAnyException();
     }
 
@@ -52,7 +52,7 @@ class TokenAuthorizerTest {
         var caller = access.caller("Bearer " + old);
         access.replace(file("app " + Tokens.hashed(old) + " read-only:mine"));
         assertThatCode(() -> caller.require(Role.READ_ONLY, "mine")).doesNotThrowAnyException();
-        assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine"))).startsWith(Reason.PERMISSION_DENIED + ": ");
+        assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine"))).startsWith(ErrorReason.PERMISSION_DENIED + ": ");
     }
 
     private static TokenFile file(String... lines) {

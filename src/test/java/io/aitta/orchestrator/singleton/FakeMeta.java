@@ -14,6 +14,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -101,7 +102,7 @@ final class FakeMeta extends UnaskedPartitions {
                 return CompletableFuture.completedFuture(apply(operation));
             }
             case REJECTED -> {
-                return CompletableFuture.completedFuture(new Rejection(Reason.NO_QUORUM, "too few are there"));
+                return CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "too few are there"));
             }
             case UNKNOWN_BUT_APPLIED -> apply(operation);
             case APPLIED_NO_RESPONSE -> {
@@ -123,7 +124,7 @@ final class FakeMeta extends UnaskedPartitions {
     public synchronized CompletionStage<GetReply> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         if (isDown) {
-            return CompletableFuture.completedFuture(new Rejection(Reason.NO_PRIMARY, "nobody leads"));
+            return CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_PRIMARY, "nobody leads"));
         }
         var outcomes = new ArrayList<GetOutcome>();
         for (byte[] key : keys) {

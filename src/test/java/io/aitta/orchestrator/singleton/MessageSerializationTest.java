@@ -11,7 +11,9 @@ import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
+import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.partition.agent.NodeAgents;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
 import java.util.List;
 import java.util.Optional;
@@ -68,13 +70,13 @@ class MessageSerializationTest {
     @Test
     void messagesFromTheOrchestratorRoundTrip() {
         survives(new OrchestratorReply.Done(4, 2));
-        survives(new OrchestratorReply.Rejected("REASON", "sentence"));
+        survives(new OrchestratorReply.Rejected(ErrorReason.STALE_EPOCH, "sentence"));
         survives(new OrchestratorReply.Unknown("sentence"));
         var shortage = new SpaceShortage(Move.Cause.DRAIN, new NodeId("n1"), 2, 100);
         survives(new OrchestratorReply.Status(OptionalInt.of(1), List.of(shortage)));
         survives(new NodeAgents.DiskUsage(-1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7))));
         survives(new RegistrarMessage.Welcome(cluster()));
-        survives(new RegistrarMessage.JoinRejected("REASON", "sentence"));
+        survives(new RegistrarMessage.JoinRejected(Rejection.Reason.NODE_REMOVED, "sentence"));
     }
 
     @Test

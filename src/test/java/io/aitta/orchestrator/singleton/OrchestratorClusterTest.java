@@ -22,6 +22,7 @@ import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyEvent;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -92,7 +93,7 @@ class OrchestratorClusterTest {
                         new AdminCommand.CreateTable("users", OptionalInt.of(4), DEFAULT, TableOptions.DEFAULT),
                         deadline())))
                 .isInstanceOfSatisfying(OrchestratorReply.Rejected.class, rejected -> assertThat(rejected.reason())
-                        .isEqualTo("TABLE_EXISTS"));
+                        .isEqualTo(ErrorReason.TABLE_EXISTS));
         assertThat(get(n2.client.topologyAt(new Epoch(1))))
                 .isInstanceOfSatisfying(
                         HistoryReply.Found.class, past -> assertThat(((Topology) past.past()).table("users"))

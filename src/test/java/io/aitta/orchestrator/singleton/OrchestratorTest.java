@@ -26,10 +26,12 @@ import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
+import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
@@ -159,7 +161,7 @@ class OrchestratorTest {
         var other = new KnownCluster("other", List.of(new KnownCluster.MetaMember(new NodeId("n9"), "i")));
         come(orchestrator, "n2", other);
         JoinRejected rejected = rejection();
-        assertThat(rejected.reason()).isEqualTo("OTHER_CLUSTER");
+        assertThat(rejected.reason()).isEqualTo(Reason.OTHER_CLUSTER);
         assertThat(rejected.message())
                 .contains("other")
                 .contains(cluster.clusterId())
@@ -182,7 +184,7 @@ class OrchestratorTest {
         second.tell(new Hello(node("n3"), FakeHealth.addressOf("n3"), Optional.of(other), stray.getRef()));
         come(second, "n1", cluster);
         come(second, "n2", cluster);
-        assertThat(stray.expectMessageClass(JoinRejected.class).reason()).isEqualTo("OTHER_CLUSTER");
+        assertThat(stray.expectMessageClass(JoinRejected.class).reason()).isEqualTo(Reason.OTHER_CLUSTER);
         assertThat(current().clusterId()).isEqualTo(cluster.clusterId());
     }
 
@@ -198,7 +200,7 @@ class OrchestratorTest {
         for (String id : List.of("n1", "n2")) {
             var wiped = NodeInfo.unregistered(new NodeId(id), "fresh", "h", 1, 2, 3, "z", 1);
             orchestrator.tell(new Hello(wiped, FakeHealth.addressOf(id), Optional.empty(), registrar.getRef()));
-            assertThat(rejection().reason()).isEqualTo("NODE_ID_IN_USE");
+            assertThat(rejection().reason()).isEqualTo(Reason.NODE_ID_IN_USE);
         }
         assertThat(current().epoch()).isEqualTo(new Epoch(2));
     }
@@ -237,7 +239,7 @@ class OrchestratorTest {
         welcome();
         orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
         Rejected rejection = asker.expectMessageClass(Rejected.class);
-        assertThat(rejection.reason()).isEqualTo("DEADLINE_EXCEEDED");
+        assertThat(rejection.reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
         assertThat(rejection.message()).contains("_meta");
         meta.setDown(false);
         awaitEpoch(1);
@@ -284,11 +286,11 @@ class OrchestratorTest {
     void rejectionsRaiseNoEpoch() {
         var orchestrator = bootstrapped();
         orchestrator.tell(create("default", 3, OptionalInt.of(1), LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("TABLE_EXISTS");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
         orchestrator.tell(create("t", 3, OptionalInt.of(2), LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("NOT_ENOUGH_NODES");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         orchestrator.tell(drop("_meta", LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("TABLE_PROTECTED");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
         assertThat(current().epoch()).isEqualTo(new Epoch(1));
     }
 
@@ -315,7 +317,7 @@ class OrchestratorTest {
         for (int i = 0; i < 4; i++) {
             orchestrator.tell(create("t" + i, 1, OptionalInt.of(1), LONG));
         }
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("OVERLOADED");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.OVERLOADED);
         asker.expectNoMessage(Duration.ofMillis(100));
         meta.arriveLate();
         assertThat(awaitEpoch(4).table("t3")).isEmpty();
@@ -371,7 +373,7 @@ class OrchestratorTest {
         assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         meta.setDown(true);
         orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("NO_QUORUM");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NO_QUORUM);
         meta.setDown(false);
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
     }
@@ -388,7 +390,7 @@ class OrchestratorTest {
         assertThat(created(fresh, "mine", 1, OptionalInt.of(1)).epoch()).isEqualTo(2);
 
         stale.tell(create("mine", 9, OptionalInt.of(1), LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("TABLE_EXISTS");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
         assertThat(created(stale, "other", 1, OptionalInt.of(1)).epoch()).isEqualTo(4);
         assertThat(stored().table("mine").orElseThrow().partitions()).isEqualTo(1);
         assertThat(stored().table("other")).isPresent();
@@ -502,7 +504,7 @@ class OrchestratorTest {
         orchestrator.tell(again(drop("absent", LONG)));
         assertThat(asker.expectMessageClass(Rejected.class).reason())
                 .as("an epoch of this one shuts out all that an earlier one began")
-                .isEqualTo("TABLE_NOT_FOUND");
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
     }
 
     // ---- admin commands, removed nodes, and the members of _meta
@@ -514,9 +516,9 @@ class OrchestratorTest {
         assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         assertThat(current().node(new NodeId("n1")).orElseThrow().weight()).isEqualTo(7);
         orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n9"), 7)));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("NODE_NOT_FOUND");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         orchestrator.tell(submit(new AdminCommand.PreferPrimary("default", 99, new NodeId("n1"))));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo("PARTITION_NOT_FOUND");
+        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
         assertThat(current().epoch()).isEqualTo(new Epoch(2));
     }
 
@@ -533,7 +535,7 @@ class OrchestratorTest {
                 "default", 0, Optional.empty(), Optional.of(new NodeId("n2")), false, OptionalLong.empty());
         orchestrator.tell(new Change(toN2, asking(500)));
         var late = asker.expectMessageClass(Rejected.class);
-        assertThat(late.reason()).isEqualTo("DEADLINE_EXCEEDED");
+        assertThat(late.reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
         assertThat(late.message()).contains("still removing the data of the replica that it held before");
 
         orchestrator.tell(submit(toN2));
@@ -557,7 +559,7 @@ class OrchestratorTest {
         asker.expectMessageClass(Done.class);
         assertThat(current().node(new NodeId("n2"))).isEmpty();
         come(orchestrator, "n2", cluster());
-        assertThat(rejection().reason()).isEqualTo("NODE_REMOVED");
+        assertThat(rejection().reason()).isEqualTo(Reason.NODE_REMOVED);
     }
 
     @Test
@@ -819,7 +821,7 @@ class OrchestratorTest {
         registrar.awaitAssert(Duration.ofSeconds(5), Duration.ofMillis(100), () -> {
             hello.run();
             var rejected = registrar.expectMessageClass(JoinRejected.class, Duration.ofMillis(100));
-            assertThat(rejected.reason()).isEqualTo("NODE_ID_IN_USE");
+            assertThat(rejected.reason()).isEqualTo(Reason.NODE_ID_IN_USE);
             assertThat(rejected.message()).contains("already running at n1:7401");
             return null;
         });

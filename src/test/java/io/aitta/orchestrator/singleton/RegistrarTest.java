@@ -12,6 +12,7 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
+import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.Topology;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -103,7 +104,7 @@ class RegistrarTest {
         hello();
         // Without this, the directory could be deleted while the registrar writes to it.
         awaitTold(2);
-        registrar.tell(new RegistrarMessage.JoinRejected("NODE_REMOVED", "gone"));
+        registrar.tell(new RegistrarMessage.JoinRejected(Reason.NODE_REMOVED, "gone"));
         orchestrator.awaitAssert(() -> {
             assertThat(rejections).containsExactly("NODE_REMOVED: gone");
             return null;

@@ -108,8 +108,8 @@ class NodeAgentsTest {
         assertThat(join(n1.agents.describe(N9, List.of(), LIMIT))).isEmpty();
         var command = new ReplicaCommand.Transfer(P, N9, new Term(1), N1);
         assertThat(join(n1.agents.perform(N9, List.of(command), LIMIT)))
-                .extracting(Declined::command, Declined::reason)
-                .containsExactly(org.assertj.core.groups.Tuple.tuple(command, "NO_RESPONSE"));
+                .extracting(Declined::command, Declined::message)
+                .containsExactly(org.assertj.core.groups.Tuple.tuple(command, "node n9 did not respond in time"));
     }
 
     @Test
@@ -143,8 +143,12 @@ class NodeAgentsTest {
                         new ReplicaCommand.AddLearner(R, N2, term, N1)),
                 LIMIT));
         assertThat(declined)
-                .extracting(Declined::reason)
-                .containsExactly("OTHER_TERM", "NOT_A_MEMBER", "NO_REPLICA", "NOT_WANTED");
+                .extracting(Declined::message)
+                .satisfiesExactly(
+                        why -> assertThat(why).contains("is not primary in term"),
+                        why -> assertThat(why).contains("is not a voter"),
+                        why -> assertThat(why).contains("has no running replica"),
+                        why -> assertThat(why).contains("does not ask for this change"));
         assertThat(declined.get(0).message()).contains("term 99").contains("term " + term);
     }
 
@@ -165,7 +169,7 @@ class NodeAgentsTest {
         assertThat(join(n1.agents.perform(N2, commands, LIMIT)))
                 .hasSize(commands.size())
                 .last()
-                .satisfies(last -> assertThat(last.reason()).isEqualTo("OTHER_TERM"));
+                .satisfies(last -> assertThat(last.message()).contains("is not primary in term"));
     }
 
     @Test
@@ -211,8 +215,8 @@ class NodeAgentsTest {
                         N2,
                         List.of(new ReplicaCommand.AddLearner(P, N2, report(P).term(), N1)),
                         LIMIT)))
-                .extracting(Declined::reason)
-                .containsExactly("ALREADY_A_MEMBER");
+                .extracting(Declined::message)
+                .containsExactly("n1 belongs to the group already");
         ordered(new ReplicaCommand.Promote(P, N2, report(P).term(), N1));
         n1.await(
                 "promoted",

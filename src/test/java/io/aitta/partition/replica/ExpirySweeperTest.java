@@ -10,6 +10,7 @@ import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Status;
@@ -240,7 +241,7 @@ class ExpirySweeperTest {
             mostAtOnce.accumulateAndGet(inProgress.size(), Math::max);
             new Thread(() -> {
                         WriteReply response = rejections.getAndDecrement() > 0
-                                ? new Rejection(Reason.NO_QUORUM, "not now")
+                                ? new Rejection(ErrorReason.NO_QUORUM, "not now")
                                 : new WriteReply.Done(apply(replicas.get(partition), operations.get(0)), 1);
                         inProgress.remove(partition);
                         observer.responded(0, response);

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import io.aitta.node.metrics.ReplicaMetrics;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import java.time.Duration;
@@ -67,7 +67,7 @@ class InFlightWritesTest {
         inFlight.applied(at(5), T2, List.of());
         for (int operation = 0; operation < 2; operation++) {
             var rejected = expectSettled(Rejection.class, new Replica.Range(1, operation, 1));
-            assertThat(rejected.reason()).isEqualTo(Reason.NO_PRIMARY);
+            assertThat(rejected.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
         }
         inFlight.applied(at(6), T2, List.of());
         here.expectNoMessage(Duration.ZERO);

@@ -7,8 +7,8 @@ import io.aitta.LiveFiles;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Input;
 import io.aitta.raft.Input.Change;
 import io.aitta.storage.journal.OfflineJournal;
@@ -178,7 +178,7 @@ class ReplicaHostTest {
         absent.tell(Requests.write(2, 0, false, 200, asker.getRef(), 0, operations));
         var late = asker.expectMessageClass(Replica.Settled.class, Duration.ofSeconds(20));
         assertThat(late.ranges()).containsExactly(new Replica.Range(2, 0, 1));
-        assertThat(((Rejection) late.response()).reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(((Rejection) late.response()).reason()).isEqualTo(ErrorReason.NO_PRIMARY);
     }
 
     @Test

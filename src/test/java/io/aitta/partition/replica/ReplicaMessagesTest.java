@@ -11,11 +11,11 @@ import com.google.protobuf.Message;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Collections;
@@ -69,7 +69,7 @@ class ReplicaMessagesTest {
         survives(new Replica.ReadValues(
                 4, 12, true, Statuses.N2, List.of(got("a", 5), GetOutcome.getDefaultInstance())));
         survives(new Replica.ReadTooLarge(4, 500_000));
-        survives(new Replica.Settled(new Rejection(Reason.TOO_STALE, "why"), List.of(new Replica.Range(4, 0, 1))));
+        survives(new Replica.Settled(new Rejection(ErrorReason.TOO_STALE, "why"), List.of(new Replica.Range(4, 0, 1))));
         survives(new Replica.Settled(new WriteReply.Unknown("why"), List.of(new Replica.Range(1, 0, 2))));
     }
 

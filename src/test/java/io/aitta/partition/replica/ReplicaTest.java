@@ -16,10 +16,10 @@ import io.aitta.kv.Operations;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.node.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.transport.MessageBatch.Envelope;
 import io.aitta.partition.transport.NodeClock;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
@@ -175,7 +175,7 @@ class ReplicaTest {
         write(6, false);
         write(4, false);
         var rejected = rejectionOf(new Replica.Range(2, 2, 2));
-        assertThat(rejected.reason()).isEqualTo(Reason.OVERLOADED);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.OVERLOADED);
         assertThat(rejected.message()).contains("8 writes");
 
         becomes(Statuses.primary(N1, 1));
@@ -208,7 +208,7 @@ class ReplicaTest {
         inFlight.accepted(new LogIndex(2), new Term(1));
         inFlight.applied(new LogIndex(2), new Term(2), List.of());
         var rejected = rejectionOf(new Replica.Range(1, 0, 2));
-        assertThat(rejected.reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
     }
 
     @Test
@@ -222,7 +222,7 @@ class ReplicaTest {
                 Operations.deleteRange(KeySpan.ALL, null));
         front.tell(Requests.write(1, 0, false, 30_000, asker.getRef(), 0, operations));
         var rejected = rejectionOf(new Replica.Range(1, 1, 1));
-        assertThat(rejected.reason()).isEqualTo(Reason.DISK_FULL);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.DISK_FULL);
         assertThat(rejected.message()).contains("node n3", "Delete data");
         assertThat(proposed()).containsExactly("1/0", "1/2");
 
@@ -236,9 +236,9 @@ class ReplicaTest {
     void aMinorityRejectsWritesAndStrongReadsAtOnce() {
         becomes(Statuses.cutOff(1));
         write(2, false);
-        assertThat(rejection().reason()).isEqualTo(Reason.NO_QUORUM);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.NO_QUORUM);
         read(ReadLevel.STRONG);
-        assertThat(rejection().reason()).isEqualTo(Reason.NO_QUORUM);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.NO_QUORUM);
     }
 
     /** This node's own disk may hang too, without a write that would show it. */
@@ -248,7 +248,7 @@ class ReplicaTest {
         becomes(Statuses.cutOff(1));
         write(2, false);
         var rejected = rejection();
-        assertThat(rejected.reason()).isEqualTo(Reason.DISK_STALLED);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.DISK_STALLED);
         assertThat(rejected.message()).contains("the disks of [n2, n3] hang");
     }
 
@@ -258,13 +258,13 @@ class ReplicaTest {
         write(1, false);
         propose();
         front.tell(Requests.write(9, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
-        assertThat(rejection().reason()).isEqualTo(Reason.DEADLINE_EXCEEDED);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
     }
 
     @Test
     void requestsThatFindNoPrimaryInTimeAreRejected() {
         front.tell(Requests.write(1, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
-        assertThat(rejection().reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.NO_PRIMARY);
     }
 
     @Test
@@ -645,14 +645,14 @@ class ReplicaTest {
 
     private void expectUnreadable() {
         var rejected = rejection();
-        assertThat(rejected.reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
         assertThat(rejected.message()).contains("could not be read", "a block is corrupt");
     }
 
     @Test
     void readsThatWaitAreBounded() {
         IntStream.range(0, 3).forEach(i -> read(ReadLevel.STRONG));
-        assertThat(rejection().reason()).isEqualTo(Reason.OVERLOADED);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.OVERLOADED);
     }
 
     @Test
@@ -662,8 +662,8 @@ class ReplicaTest {
         // This gives the replica time to receive both requests.
         asker.expectNoMessage(Duration.ofMillis(20));
         KIT.stop(front);
-        assertThat(rejection().reason()).isEqualTo(Reason.STOPPING);
-        assertThat(rejection().reason()).isEqualTo(Reason.STOPPING);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
     }
 
     // ---- helpers ------------------------------------------------------------------------------------------------

@@ -12,6 +12,7 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -219,7 +220,7 @@ final class ShellClient {
     private void rejected(int call, PartitionAccess.Rejection rejection) {
         world.history.fail(call);
         end(call);
-        if (mustSucceed && rejection.reason() != PartitionAccess.Reason.OVERLOADED) {
+        if (mustSucceed && rejection.reason() != ErrorReason.OVERLOADED) {
             throw world.failed(name + " was rejected in the quiet phase: " + rejection);
         }
     }

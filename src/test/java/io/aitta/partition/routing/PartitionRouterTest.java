@@ -22,13 +22,13 @@ import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -129,12 +129,12 @@ class PartitionRouterTest {
         var write = written(Acknowledgement.QUORUM, LONG, key("a"), key("b"));
         write.replyTo()
                 .tell(new Replica.Settled(
-                        new Rejection(Reason.OVERLOADED, "full"), List.of(new Replica.Range(write.group(), 1, 1))));
+                        new Rejection(ErrorReason.OVERLOADED, "full"), List.of(new Replica.Range(write.group(), 1, 1))));
         write.replyTo().tell(new Replica.Written(1, List.of(new Replica.Outcomes(write.group(), 0, outcomes("A")))));
 
         var told = responses.await(2);
         assertThat(told.get(0)).isInstanceOf(WriteReply.Done.class);
-        assertThat(told.get(1)).isEqualTo(rejected(Reason.OVERLOADED, "full"));
+        assertThat(told.get(1)).isEqualTo(rejected(ErrorReason.OVERLOADED, "full"));
     }
 
     @Test
@@ -180,7 +180,7 @@ class PartitionRouterTest {
         router.writeAll(
                 PARTITION, List.of(key("a"), key("b")), Acknowledgement.QUORUM, System.nanoTime() - 1, responses);
         assertThat(responses.await(2)).allSatisfy(response -> assertThat(((Rejection) response).reason())
-                .isEqualTo(Reason.DEADLINE_EXCEEDED));
+                .isEqualTo(ErrorReason.DEADLINE_EXCEEDED));
         remote.get(N2).expectNoMessage();
     }
 
@@ -188,7 +188,7 @@ class PartitionRouterTest {
     void aPartitionThatIsNotThereRejectsAllAtOnce() {
         var gone = new PartitionId("gone", 1, 0);
         router.writeAll(gone, List.of(key("a")), Acknowledgement.QUORUM, deadline(LONG), responses);
-        assertThat(((Rejection) responses.await(1).get(0)).reason()).isEqualTo(Reason.PARTITION_NOT_FOUND);
+        assertThat(((Rejection) responses.await(1).get(0)).reason()).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
     }
 
     @Test
@@ -339,10 +339,10 @@ class PartitionRouterTest {
         var read = front.expectMessageClass(Replica.Read.class);
         read.replyTo()
                 .tell(new Replica.Settled(
-                        new Rejection(Reason.NO_QUORUM, "a minority"),
+                        new Rejection(ErrorReason.NO_QUORUM, "a minority"),
                         List.of(new Replica.Range(read.correlation(), 0, 1))));
         assertThat((Rejection) join(response))
-                .satisfies(rejection -> assertThat(rejection.reason()).isEqualTo(Reason.TOO_STALE))
+                .satisfies(rejection -> assertThat(rejection.reason()).isEqualTo(ErrorReason.TOO_STALE))
                 .satisfies(rejection -> assertThat(rejection.message()).contains("1000 ms", "a minority"));
     }
 
@@ -410,7 +410,7 @@ class PartitionRouterTest {
         router.writeAll(PARTITION, List.of(key("a")), Acknowledgement.QUORUM, deadline(LONG), responses);
         assertThat(responses.await(1).get(0))
                 .isEqualTo(rejected(
-                        Reason.NO_QUORUM,
+                        ErrorReason.NO_QUORUM,
                         "none of [n2, n3], the nodes that hold " + PARTITION + ", can be reached from n1"));
         reachable(N3, true);
         read(ReadLevel.EVENTUAL);
@@ -453,7 +453,7 @@ class PartitionRouterTest {
                 replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), store);
         FakeReplicas.publish(local, Statuses.primary(N1, 9));
         var rejection = (Rejection) join(read(ReadLevel.STRONG));
-        assertThat(rejection.reason()).isEqualTo(Reason.NO_PRIMARY);
+        assertThat(rejection.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
         assertThat(rejection.message()).contains("could not be read", "a block is corrupt");
     }
 
@@ -516,7 +516,7 @@ class PartitionRouterTest {
         return new WriteReply.Done(same.outcome(), index);
     }
 
-    private static WriteReply rejected(Reason reason, String message) {
+    private static WriteReply rejected(ErrorReason reason, String message) {
         return new PartitionAccess.Rejection(reason, message);
     }
 }

@@ -18,7 +18,6 @@ import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
@@ -26,6 +25,7 @@ import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.UnaskedPartitions;
 import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -150,7 +150,7 @@ class ScanBetweenNodesTest {
         var first = page(query(null, 1, ""));
         router.release(PARTITION, first.snapshot());
         var rejected = (Rejection) scan(query(first.rows().next(), 1, first.snapshot()));
-        assertThat(rejected.reason()).isEqualTo(Reason.SCAN_EXPIRED);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
     }
 
     @Test

@@ -12,12 +12,12 @@ import io.aitta.node.config.CborMessage;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +60,7 @@ class ScanMessagesTest {
         survives(new ChangesReply.Forgotten());
         survives(new CountReply.Counted(new ReplicaStore.Estimate(1, 2, true), 3));
         survives(new ScanServer.NoSnapshot());
-        survives(new Rejection(Reason.OVERLOADED, "sentence"));
+        survives(new Rejection(ErrorReason.OVERLOADED, "sentence"));
     }
 
     private static void survives(Object message) {

@@ -17,7 +17,6 @@ import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Reason;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
@@ -26,6 +25,7 @@ import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.UnaskedPartitions;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.lang.reflect.Proxy;
@@ -153,12 +153,12 @@ class ScanRouterTest {
         router.release(PARTITION, first.snapshot());
         set("c", "2");
         var rejected = scan(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), false), ReadLevel.STRONG);
-        assertThat(((Rejection) rejected).reason()).isEqualTo(Reason.SCAN_EXPIRED);
+        assertThat(((Rejection) rejected).reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
         assertThat(keys(page(query(KeySpan.ALL, first.rows().next(), 10, first.snapshot(), true))))
                 .containsExactly("b", "c");
         for (var snapshot : List.of("n9/7", "nonsense", "/", "n1/x", "n1/-1")) {
             var gone = scan(query(KeySpan.ALL, null, 10, snapshot, false), ReadLevel.STRONG);
-            assertThat(((Rejection) gone).reason()).isEqualTo(Reason.SCAN_EXPIRED);
+            assertThat(((Rejection) gone).reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
         }
     }
 
@@ -180,7 +180,7 @@ class ScanRouterTest {
         var first = page(query(KeySpan.ALL, null, 1, "", false));
         FakeReplicas.remove(replicas, replica);
         var gone = scan(query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false), ReadLevel.STRONG);
-        assertThat(((Rejection) gone).reason()).isEqualTo(Reason.SCAN_EXPIRED);
+        assertThat(((Rejection) gone).reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
     }
 
     @Test
@@ -218,9 +218,9 @@ class ScanRouterTest {
 
     @Test
     void aScanIsRejectedAsItsReadIs() {
-        reads.response = new Rejection(Reason.NO_QUORUM, "only a minority");
+        reads.response = new Rejection(ErrorReason.NO_QUORUM, "only a minority");
         assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
-                .isEqualTo(new Rejection(Reason.NO_QUORUM, "only a minority"));
+                .isEqualTo(new Rejection(ErrorReason.NO_QUORUM, "only a minority"));
     }
 
     @Test

@@ -10,6 +10,7 @@ import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -76,7 +77,7 @@ class ChangeTailTest {
         });
     }
 
-    private void awaitRejection(Follower follower, PartitionAccess.Reason reason) {
+    private void awaitRejection(Follower follower, ErrorReason reason) {
         await(() -> assertThat(follower.ended)
                 .isInstanceOfSatisfying(
                         ChangeAccess.Response.Rejected.class,
@@ -288,7 +289,7 @@ class ChangeTailTest {
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
         cluster.unreachable.add(n2.id);
         hasty.reachMajority(false);
-        awaitRejection(follower, PartitionAccess.Reason.NO_QUORUM);
+        awaitRejection(follower, ErrorReason.NO_QUORUM);
     }
 
     /** Otherwise a watch of a table could not even begin while one of its partitions has no majority. */
@@ -304,7 +305,7 @@ class ChangeTailTest {
         var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
-        awaitRejection(new Follower(hasty.access, P, 2, KeySpan.ALL), PartitionAccess.Reason.NO_QUORUM);
+        awaitRejection(new Follower(hasty.access, P, 2, KeySpan.ALL), ErrorReason.NO_QUORUM);
     }
 
     @Test
@@ -397,8 +398,8 @@ class ChangeTailTest {
         cluster.gone = true;
         n1.drop();
         n2.server.tell(ChangeServer.Review.INSTANCE);
-        awaitRejection(here, PartitionAccess.Reason.PARTITION_NOT_FOUND);
-        awaitRejection(there, PartitionAccess.Reason.PARTITION_NOT_FOUND);
+        awaitRejection(here, ErrorReason.PARTITION_NOT_FOUND);
+        awaitRejection(there, ErrorReason.PARTITION_NOT_FOUND);
     }
 
     @Test
@@ -407,7 +408,7 @@ class ChangeTailTest {
         cluster.unreachable.add(n2.id);
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
         var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
-        awaitRejection(follower, PartitionAccess.Reason.NO_QUORUM);
+        awaitRejection(follower, ErrorReason.NO_QUORUM);
     }
 
     @Test
@@ -447,7 +448,7 @@ class ChangeTailTest {
         n1.notifyProgress();
         await(() ->
                 assertThat(current.indexes()).as("ended by %s", current.ended).containsExactly(2L));
-        awaitRejection(late, PartitionAccess.Reason.NO_PRIMARY);
+        awaitRejection(late, ErrorReason.NO_PRIMARY);
     }
 
     @Test

@@ -7,6 +7,7 @@ import io.aitta.client.AittaException.Rejected;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -33,7 +34,7 @@ final class PartitionBackup {
 
     private static final long LONGEST_PAUSE_MILLIS = 2_000;
     /** Rejection reasons after which a new attempt can succeed. */
-    private static final Set<String> AGAIN = Set.of("SCAN_EXPIRED", "TOKEN_EXPIRED");
+    private static final Set<ErrorReason> AGAIN = Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED);
     /** The maximum number of attempts to read a partition. */
     private static final int MAX_TRIES = 100;
 

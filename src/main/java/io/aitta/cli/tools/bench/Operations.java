@@ -164,7 +164,7 @@ final class Operations {
 
     /** Returns null if the key was written. */
     private static String error(WriteOutcome outcome) {
-        return outcome instanceof WriteOutcome.Failed failed ? failed.error().reason() : null;
+        return outcome instanceof WriteOutcome.Failed failed ? failed.error().reason().name() : null;
     }
 
     // ---- results
@@ -190,7 +190,7 @@ final class Operations {
     private static String reason(Throwable failure) {
         Throwable cause = failure instanceof CompletionException wrapped ? wrapped.getCause() : failure;
         if (cause instanceof AittaException known) {
-            return known.reason();
+            return known.reason().name();
         }
         // This is a bug. It is counted as an error, because an exception would silently end the client's loop.
         return cause.getClass().getSimpleName();

@@ -5,6 +5,7 @@ import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanPage;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
@@ -111,7 +112,7 @@ public final class TableExport {
                 asked = pages.after(cursor);
             } catch (InterruptedException e) {
                 file.saveProgress(rows, cursor);
-                throw new AittaException.Unavailable("INTERRUPTED", "interrupted while waiting for rows");
+                throw new AittaException.Unavailable(ErrorReason.INTERRUPTED, "interrupted while waiting for rows");
             }
         }
     }

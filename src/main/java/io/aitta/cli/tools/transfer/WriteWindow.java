@@ -2,6 +2,7 @@ package io.aitta.cli.tools.transfer;
 
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -22,7 +23,7 @@ import java.util.function.Supplier;
 public final class WriteWindow<T> {
     private static final long MAX_BYTES = 16L << 20;
     /** The rejections that a short pause avoids. After others, every write in the window would pause in vain. */
-    private static final Set<String> TOO_FAST = Set.of("QUOTA_EXCEEDED", "OVERLOADED");
+    private static final Set<ErrorReason> TOO_FAST = Set.of(ErrorReason.QUOTA_EXCEEDED, ErrorReason.OVERLOADED);
 
     private static final long FIRST_PAUSE_MILLIS = 100;
     private static final long LAST_PAUSE_MILLIS = 500;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -71,7 +72,7 @@ class BackupCreatorTest extends BackupFixture {
         source.fault = (partition, number) -> {
             if (partition == 2 && number == 2 && breaks.getAndDecrement() > 0) {
                 put("t", "written-" + breaks.get(), "meanwhile");
-                throw new AittaException.Unavailable("UNREACHABLE", "n1 is gone");
+                throw new AittaException.Unavailable(ErrorReason.UNREACHABLE, "n1 is gone");
             }
         };
         backup(BackupCreator.Options.DEFAULT).run();
@@ -90,7 +91,7 @@ class BackupCreatorTest extends BackupFixture {
     void aPermanentRejectionAbortsTheBackupAtOnce() {
         source.fault = (partition, number) -> {
             throw new AittaException.Rejected(
-                    AittaException.Rejected.Kind.PRECONDITION, "PERMISSION_DENIED", "PERMISSION_DENIED");
+                    AittaException.Rejected.Kind.PRECONDITION, ErrorReason.PERMISSION_DENIED, "PERMISSION_DENIED");
         };
         assertThatThrownBy(() -> backup(BackupCreator.Options.DEFAULT).run()).hasMessageContaining("PERMISSION_DENIED");
         assertThat(source.readings).hasSizeLessThanOrEqualTo(BackupCreator.PARALLEL);

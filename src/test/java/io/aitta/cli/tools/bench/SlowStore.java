@@ -5,6 +5,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.VersionedValue;
 import io.aitta.client.WriteOutcome;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,7 +92,7 @@ final class SlowStore implements BenchStore, AutoCloseable {
     }
 
     private static AittaException failure() {
-        return new AittaException.Unavailable("NO_QUORUM", "no majority");
+        return new AittaException.Unavailable(ErrorReason.NO_QUORUM, "no majority");
     }
 
     @Override

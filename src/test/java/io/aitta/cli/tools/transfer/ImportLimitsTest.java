@@ -12,6 +12,7 @@ import io.aitta.node.config.LimitSettings;
 import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Quotas;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -72,7 +73,7 @@ class ImportLimitsTest {
     @Test
     void writesToAFullDiskFailWithoutPauses() {
         var full = new AittaException.Rejected(
-                AittaException.Rejected.Kind.EXHAUSTED, "DISK_FULL", "full", Duration.ofSeconds(5), Map.of(), null);
+                AittaException.Rejected.Kind.EXHAUSTED, ErrorReason.DISK_FULL, "full", Duration.ofSeconds(5), Map.of(), null);
         var window = new WriteWindow<Boolean>(512, 5);
         var errors = new ArrayList<AittaException>();
         for (int i = 0; i < 512; i++) {
@@ -90,7 +91,7 @@ class ImportLimitsTest {
                 row -> CompletableFuture.failedFuture(
                         tries.incrementAndGet() == 1
                                 ? new AittaException.OutcomeUnknown("the primary was lost")
-                                : new AittaException.Unavailable("NO_QUORUM", "no majority")));
+                                : new AittaException.Unavailable(ErrorReason.NO_QUORUM, "no majority")));
         assertThat(failures.get(0).failure().orElseThrow()).isInstanceOf(AittaException.OutcomeUnknown.class);
     }
 

@@ -43,8 +43,9 @@ import org.apache.pekko.stream.javadsl.Flow;
  * Pekko Management, and further pages such as the dashboard. An {@link HttpGuard} checks every request first. The audit
  * log gets every administrative change and every rejection.
  *
- * <p>Pekko Management could open the port itself, but it takes host and port only from the actor system's
- * configuration, and does not explain why a port cannot be opened.
+ * <p>Pekko Management's routes are embedded, and its own server is not started. That server runs on the default
+ * dispatcher, which a hung disk can block. It also has no place for a guard in front of all routes, and its {@code stop}
+ * does not wait for requests in progress, so their clients would get no response.
  */
 public final class HttpServer {
     /** The paths that are open to everybody: health checks and the dashboard's page, which has no data of its own. */

@@ -69,6 +69,7 @@
         <configuration>
           <includes>
             <include>io/aitta/client/**</include>
+            <include>io/aitta/common/Backoff.*</include>
             <include>io/aitta/common/KeyHash.*</include>
             <include>io/aitta/proto/**</include>
           </includes>
@@ -109,6 +110,7 @@
             <configuration>
               <includes>
                 <include>io/aitta/client/**</include>
+                <include>io/aitta/common/Backoff.*</include>
                 <include>io/aitta/common/KeyHash.*</include>
                 <include>io/aitta/proto/**</include>
                 <include>aitta/v1/*.proto</include>

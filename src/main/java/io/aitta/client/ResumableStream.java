@@ -1,11 +1,13 @@
 package io.aitta.client;
 
 import io.aitta.client.transport.Transport;
+import io.aitta.common.Backoff;
 import io.grpc.ClientCall;
 import io.grpc.MethodDescriptor;
 import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
@@ -15,8 +17,7 @@ import java.util.function.Supplier;
  * is closed. Thread-safe.
  */
 final class ResumableStream<Q, R> {
-    private static final long FIRST_BACKOFF_MILLIS = 50;
-    private static final long LAST_BACKOFF_MILLIS = 2_000;
+    private static final Backoff BACKOFF_MILLIS = new Backoff(50, 2_000);
 
     /** Receives the responses. The methods are called on a thread of the transport, one at a time. */
     interface Handler<R> {
@@ -110,7 +111,7 @@ final class ResumableStream<Q, R> {
         if (isOurs) {
             connection = null;
             // A response does not prove recovery, because a watch gets a token before it can be rejected.
-            if (System.nanoTime() - which.openedNanos > TimeUnit.MILLISECONDS.toNanos(LAST_BACKOFF_MILLIS)) {
+            if (System.nanoTime() - which.openedNanos > TimeUnit.MILLISECONDS.toNanos(BACKOFF_MILLIS.max())) {
                 failures = 0;
             }
         }
@@ -118,7 +119,7 @@ final class ResumableStream<Q, R> {
     }
 
     private void beginAgain() {
-        long delay = RetryingInvoker.backoffMillis(FIRST_BACKOFF_MILLIS, LAST_BACKOFF_MILLIS, failures++);
+        long delay = BACKOFF_MILLIS.jitteredDelay(failures++, ThreadLocalRandom.current()::nextLong);
         try {
             timer.schedule(this::start, delay, TimeUnit.MILLISECONDS);
         } catch (RejectedExecutionException clientClosed) {

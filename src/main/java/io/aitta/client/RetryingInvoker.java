@@ -5,6 +5,7 @@ import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
+import io.aitta.common.Backoff;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTimeRequest;
@@ -35,8 +36,7 @@ import java.util.function.Supplier;
  * call completes with its response, at its deadline, or when the retry budget is used up.
  */
 final class RetryingInvoker {
-    private static final long FIRST_BACKOFF_MILLIS = 20;
-    private static final long LAST_BACKOFF_MILLIS = 500;
+    private static final Backoff BACKOFF_MILLIS = new Backoff(20, 500);
     /**
      * The minimum timeout of an attempt. Most attempts get half of the remaining time, so that a silent node cannot use
      * all of it.
@@ -205,12 +205,6 @@ final class RetryingInvoker {
                 });
     }
 
-    /** Returns a random pause, which on average doubles with each attempt. */
-    static long backoffMillis(long first, long last, int tries) {
-        long full = Math.min(last, first << Math.min(tries, 10));
-        return full / 2 + ThreadLocalRandom.current().nextLong(full / 2 + 1);
-    }
-
     /** The attempts of one call. Each begins after the end of the one before, so no lock is needed. */
     private final class Attempts<Q, R, T> {
         final AittaFuture<T> result = new AittaFuture<>();
@@ -365,7 +359,7 @@ final class RetryingInvoker {
                     ? 0
                     : Math.max(
                             error.retryAfter().get().toMillis(),
-                            backoffMillis(FIRST_BACKOFF_MILLIS, LAST_BACKOFF_MILLIS, tries - 1));
+                            BACKOFF_MILLIS.jitteredDelay(tries - 1, ThreadLocalRandom.current()::nextLong));
             long left = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(delay);
             // The budget protects a cluster in trouble. A session is full when this client sends more than it holds.
             boolean isFree = elsewhere || error.reason() == ErrorReason.SESSION_FULL;

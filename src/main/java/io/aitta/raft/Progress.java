@@ -1,5 +1,6 @@
 package io.aitta.raft;
 
+import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 
 /** A peer's replication progress, as its primary knows it. */
@@ -74,7 +75,7 @@ final class Progress {
 
     /** The time to wait for a response. It grows with each message without one. */
     long responseTimeout(long retransmitNanos) {
-        return retransmitNanos << Math.min(retries, 4);
+        return new Backoff(retransmitNanos, 16 * retransmitNanos).delay(retries);
     }
 
     void sent(LogIndex last, long retryAtNanos) {

@@ -1,5 +1,6 @@
 package io.aitta.raft;
 
+import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import java.util.HashSet;
 import java.util.List;
@@ -594,7 +595,7 @@ public final class RaftNode {
         role = Status.Role.PRE_CANDIDATE;
         votes.clear();
         votes.add(self);
-        long pause = config.electionRetryNanos() << Math.min(failedElections, 3);
+        long pause = new Backoff(config.electionRetryNanos(), 8 * config.electionRetryNanos()).delay(failedElections);
         failedElections++;
         electionAt = now + pause + jitter.below(pause);
         var membership = state.membership();

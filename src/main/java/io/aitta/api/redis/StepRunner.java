@@ -4,6 +4,7 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.ApiException;
+import io.aitta.common.Backoff;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess;
@@ -43,8 +44,7 @@ final class StepRunner {
     /** The name of the marker that serves as an inquiry. */
     private static final ByteString INQUIRY = ByteString.copyFromUtf8("?");
 
-    private static final long FIRST_PAUSE_MILLIS = 10;
-    private static final long LONGEST_PAUSE_MILLIS = 200;
+    private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
     private final PartitionAccess partitions;
     private final WriteStamps stamps;
@@ -75,7 +75,7 @@ final class StepRunner {
         final CompletableFuture<Void> done = new CompletableFuture<>();
         final PartitionId partition;
         final long deadlineNanos;
-        private long pauseMillis = FIRST_PAUSE_MILLIS;
+        private int retries;
 
         Group(PartitionId partition, long deadlineNanos) {
             this.partition = partition;
@@ -87,21 +87,19 @@ final class StepRunner {
         boolean mayTryAgain(ApiException problem) {
             return RETRYABLE.contains(problem.reason())
                     && deadlineNanos - System.nanoTime()
-                            > Duration.ofMillis(pauseMillis).toNanos();
+                            > Duration.ofMillis(BACKOFF_MILLIS.delay(retries)).toNanos();
         }
 
         /**
          * Sends the remaining steps immediately. No pause is needed, because the last attempt has completed some steps.
          */
         void sendRest() {
-            pauseMillis = FIRST_PAUSE_MILLIS;
+            retries = 0;
             send();
         }
 
         void sendAgain() {
-            long pause = pauseMillis;
-            pauseMillis = Math.min(2 * pauseMillis, LONGEST_PAUSE_MILLIS);
-            later.accept(Duration.ofMillis(pause), this::send);
+            later.accept(Duration.ofMillis(BACKOFF_MILLIS.delay(retries++)), this::send);
         }
     }
 

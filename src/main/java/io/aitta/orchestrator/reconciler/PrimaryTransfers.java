@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.reconciler;
 
+import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.Move;
@@ -22,19 +23,18 @@ final class PrimaryTransfers {
     /** An attempt that has not succeeded after this time counts as failed. */
     static final long TRY_NANOS = 10_000_000_000L;
 
-    private static final long FIRST_BACKOFF_NANOS = 5_000_000_000L;
-    private static final int MAX_DOUBLINGS = 6;
+    private static final Backoff BACKOFF_NANOS = new Backoff(5_000_000_000L, 320_000_000_000L);
 
     /** @param isUrgent whether the current primary's node is being drained */
     private record Wanted(PartitionInfo partition, NodeId target, boolean isUrgent) {}
 
     private record Attempt(NodeId target, long sinceNanos) {}
 
-    private record Backoff(NodeId target, int failures, long untilNanos) {}
+    private record Pause(NodeId target, int failures, long untilNanos) {}
 
     private final Reconciler.Settings settings;
     private final Map<PartitionId, Attempt> inProgress = new LinkedHashMap<>();
-    private final Map<PartitionId, Backoff> paused = new HashMap<>();
+    private final Map<PartitionId, Pause> paused = new HashMap<>();
     private long nextAt;
 
     PrimaryTransfers(Reconciler.Settings settings) {
@@ -86,10 +86,10 @@ final class PrimaryTransfers {
             boolean isOther = !one.target.equals(wanted.get(entry.getKey()).target);
             boolean hasFailed = now - one.sinceNanos >= TRY_NANOS;
             if (hasFailed && !isOther) {
-                Backoff last = paused.get(entry.getKey());
+                Pause last = paused.get(entry.getKey());
                 int failures = last != null && last.target.equals(one.target) ? last.failures + 1 : 1;
-                long pause = FIRST_BACKOFF_NANOS << Math.min(failures - 1, MAX_DOUBLINGS);
-                paused.put(entry.getKey(), new Backoff(one.target, failures, now + pause));
+                long pause = BACKOFF_NANOS.delay(failures - 1);
+                paused.put(entry.getKey(), new Pause(one.target, failures, now + pause));
             }
             return isOther || hasFailed;
         });
@@ -98,7 +98,7 @@ final class PrimaryTransfers {
     private void begin(Map<PartitionId, Wanted> wanted, long now) {
         var ready = new ArrayList<Wanted>();
         for (Wanted one : wanted.values()) {
-            Backoff pause = paused.get(one.partition.id());
+            Pause pause = paused.get(one.partition.id());
             boolean isPaused = pause != null && pause.target.equals(one.target) && now < pause.untilNanos;
             if (isPaused) {
                 nextAt = Math.min(nextAt, pause.untilNanos);

@@ -4,6 +4,7 @@ import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Rejected;
+import io.aitta.common.Backoff;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
@@ -57,6 +58,7 @@ final class PartitionBackup {
     PartitionFile copy(Table table, int partition, Optional<Link> base, Path file) throws IOException {
         var after = base.map(link -> link.file().position(table.getCreatedEpoch()));
         var attempts = new Attempts();
+        var backoff = new Backoff(timeout.firstPause().toMillis(), LONGEST_PAUSE_MILLIS);
         for (int tries = 1; ; tries++) {
             try {
                 return attempts.run(
@@ -73,8 +75,7 @@ final class PartitionBackup {
                 progress.warn("partition " + partition + " of table '" + table.getName() + "' is read again: "
                         + failure.getMessage() + " (" + failure.reason() + ")");
             }
-            pause(attempts.pauseMillis);
-            attempts.pauseMillis = Math.min(LONGEST_PAUSE_MILLIS, attempts.pauseMillis * 2);
+            pause(backoff.delay(attempts.retries++));
         }
     }
 
@@ -102,7 +103,7 @@ final class PartitionBackup {
     /** The attempts to read a partition. Each record that arrives resets the time limit and the pauses. */
     private final class Attempts {
         private long lastRecordNanos = System.nanoTime();
-        private long pauseMillis = timeout.firstPause().toMillis();
+        private int retries;
 
         PartitionFile run(Table table, int partition, Optional<BackupPosition> after, int base, Path file)
                 throws IOException {
@@ -112,7 +113,7 @@ final class PartitionBackup {
                 while (true) {
                     BackupRecord record = reading.next(timeout.silence());
                     lastRecordNanos = System.nanoTime();
-                    pauseMillis = timeout.firstPause().toMillis();
+                    retries = 0;
                     if (stopped.getCount() == 0) {
                         throw stopped();
                     }

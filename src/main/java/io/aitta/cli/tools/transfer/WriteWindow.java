@@ -2,6 +2,7 @@ package io.aitta.cli.tools.transfer;
 
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.OutcomeUnknown;
+import io.aitta.common.Backoff;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.Set;
@@ -25,8 +26,7 @@ public final class WriteWindow<T> {
     /** The rejections that a short pause avoids. After others, every write in the window would pause in vain. */
     private static final Set<ErrorReason> TOO_FAST = Set.of(ErrorReason.QUOTA_EXCEEDED, ErrorReason.OVERLOADED);
 
-    private static final long FIRST_PAUSE_MILLIS = 100;
-    private static final long LAST_PAUSE_MILLIS = 500;
+    private static final Backoff BACKOFF_MILLIS = new Backoff(100, 500);
 
     private record Pending<T>(
             long bytes,
@@ -124,7 +124,7 @@ public final class WriteWindow<T> {
             isInDoubt |= failure instanceof OutcomeUnknown;
             // The client fails at once when its retry budget is used up. The first failure may be long ago.
             if (attempt > 1 && TOO_FAST.contains(failure.reason())) {
-                Thread.sleep(Math.min(LAST_PAUSE_MILLIS, FIRST_PAUSE_MILLIS << (attempt - 2)));
+                Thread.sleep(BACKOFF_MILLIS.delay(attempt - 2));
             }
             outcome = write.write().get();
         }

@@ -72,8 +72,8 @@ export class LineChart {
     });
   }
 
-  #nearest(moment) {
-    return this.samples.list.reduce((best, one) => (!best || Math.abs(one.at - moment) < Math.abs(best.at - moment) ? one : best), null);
+  #nearest(time) {
+    return this.samples.list.reduce((best, one) => (!best || Math.abs(one.at - time) < Math.abs(best.at - time) ? one : best), null);
   }
 
   #choose(sample, aloud) {

@@ -107,12 +107,12 @@ public final class MemoryBudget {
 
     private Optional<Usage> victim(Account charged) {
         if (isCrowded()) {
-            var stranger = accounts.stream()
+            var unauthenticated = accounts.stream()
                     .map(Account::usage)
                     .filter(usage -> !usage.isAuthenticated)
                     .max(BY_SIZE_CLASS);
-            if (stranger.isPresent()) {
-                return stranger;
+            if (unauthenticated.isPresent()) {
+                return unauthenticated;
             }
         }
         if (used.get() <= limit) {

@@ -35,7 +35,7 @@ public final class RoutingTable {
         this.unreachable = unreachable(topology);
         Map<String, String> endpoints = new HashMap<>();
         topology.getNodesList().forEach(node -> endpoints.put(node.getId(), node.getGrpcEndpoint()));
-        int cluster = clusterMark(topology);
+        int cluster = clusterHash(topology);
         topology.getTablesList()
                 .forEach(table -> tables.put(table.getName(), new TableRoutes(cluster, topology.getEpoch(), table)));
         for (var partition : topology.getPartitionsList()) {
@@ -88,7 +88,7 @@ public final class RoutingTable {
      * A checksum that identifies the cluster in tokens and cursors. Another cluster may have a table with the same name
      * and epoch.
      */
-    private static int clusterMark(Topology topology) {
+    private static int clusterHash(Topology topology) {
         var crc = new CRC32C();
         crc.update(topology.getClusterId().getBytes(StandardCharsets.UTF_8));
         return (int) crc.getValue();
@@ -153,15 +153,15 @@ public final class RoutingTable {
 
     /** The partitions of one table with their primaries, and the table's defaults for requests. */
     public static final class TableRoutes {
-        private final int clusterMark;
+        private final int clusterHash;
         private final long knownEpoch;
         private final Table table;
         private final PartitionId[] ids;
         private final PartitionRoute[] routes;
         private final String[] entryNodes;
 
-        private TableRoutes(int clusterMark, long knownEpoch, Table table) {
-            this.clusterMark = clusterMark;
+        private TableRoutes(int clusterHash, long knownEpoch, Table table) {
+            this.clusterHash = clusterHash;
             this.knownEpoch = knownEpoch;
             this.table = table;
             this.ids = new PartitionId[table.getPartitions()];
@@ -172,8 +172,8 @@ public final class RoutingTable {
             }
         }
 
-        public int clusterMark() {
-            return clusterMark;
+        public int clusterHash() {
+            return clusterHash;
         }
 
         /** The epoch of the topology that this node knows. A table with the same name may have been created since. */

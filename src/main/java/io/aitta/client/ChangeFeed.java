@@ -27,7 +27,7 @@ import java.util.function.Consumer;
  * try (ChangeFeed feed = users.watch(WatchTarget.prefix("user:"))) {
  *     feed.poll(Duration.ofMillis(100))
  *             .ifPresent(change -> System.out.println(change.kind() + " " + change.key().toStringUtf8()));
- *     ByteString goOnHere = feed.token();
+ *     ByteString resumeToken = feed.token();
  * }
  * }</pre>
  *

@@ -276,7 +276,7 @@ final class Node implements AutoCloseable {
                 view::current,
                 view::onDisk,
                 directory.identity().incarnation(),
-                clusterFile.known(),
+                clusterFile.knownCluster(),
                 Rebuild.lastIn(directory.path()).map(Rebuild::terms).orElse(Map.of()));
         return new ClusterParts(clusterFile, peers, clusterPort, addresses);
     }
@@ -479,7 +479,7 @@ final class Node implements AutoCloseable {
                         self,
                         settings.node().seeds(),
                         addresses.contacts(),
-                        clusterFile.known(),
+                        clusterFile.knownCluster(),
                         view,
                         this::isRemoved,
                         listener),

@@ -60,7 +60,7 @@ final class NodeMeters {
                 "aitta.node.ready",
                 "1 if this node can serve requests, else 0. GET /ready says why not",
                 ready,
-                one -> one.get() ? 1 : 0);
+                source -> source.get() ? 1 : 0);
         gauge(
                 "aitta.requests.in.flight",
                 "Requests that this node has accepted and not completed yet",
@@ -109,17 +109,17 @@ final class NodeMeters {
                 "learner",
                 is(status -> status.role() != Status.Role.PRIMARY
                         && !status.membership().isVoter(self)));
-        role(replicas, "down", one -> one.status().isEmpty());
+        role(replicas, "down", source -> source.status().isEmpty());
         count(
                 replicas,
                 "aitta.partitions.without.primary",
                 "Replicas of this node that do not know the primary of their partition",
-                one -> one.primary().isEmpty());
+                source -> source.primary().isEmpty());
         count(
                 replicas,
                 "aitta.partitions.slowed.down",
                 "Primaries of this node that slow down writes so that a new replica can catch up",
-                one -> one.slowedFor().isPresent());
+                source -> source.slowedFor().isPresent());
         count(
                 replicas,
                 "aitta.snapshots.in.progress",
@@ -153,7 +153,7 @@ final class NodeMeters {
 
     /** Metrics of the topology as this node knows it. All nodes soon report the same values. */
     void ofTopology(TopologyView view) {
-        gauge("aitta.topology.epoch", "Epoch of the topology that this node knows", view, one -> one.current()
+        gauge("aitta.topology.epoch", "Epoch of the topology that this node knows", view, source -> source.current()
                 .epoch()
                 .value());
         for (NodeState state : STATES) {
@@ -187,7 +187,7 @@ final class NodeMeters {
                 all -> all.current().getTablesList().stream()
                         .mapToDouble(Table::getUnderReplicated)
                         .sum());
-        gauge("aitta.migrations.in.progress", "Moves of replicas in progress in the cluster", view, one -> one.current()
+        gauge("aitta.migrations.in.progress", "Moves of replicas in progress in the cluster", view, source -> source.current()
                 .moves()
                 .inProgress()
                 .size());

@@ -73,50 +73,50 @@ final class SampledMeters {
                 .description("Approximate size of a table's replicas in this node's store")
                 .register(registry);
         ofStore();
-        gauge("aitta.journal.size.bytes", "Size of the journal on disk", one -> one.journalBytes);
+        gauge("aitta.journal.size.bytes", "Size of the journal on disk", sample -> sample.journalBytes);
         gauge(
                 "aitta.disk.size.bytes",
                 "Size of the file system that holds the node's data",
-                one -> one.holdings.diskBytes());
+                sample -> sample.holdings.diskBytes());
         gauge(
                 "aitta.disk.free.bytes",
                 "Free space in the file system that holds the node's data",
-                one -> one.holdings.diskFreeBytes());
+                sample -> sample.holdings.diskFreeBytes());
     }
 
     private void ofStore() {
-        gauge("aitta.store.size.bytes", "Size of the store's files", one -> one.store.diskBytes());
+        gauge("aitta.store.size.bytes", "Size of the store's files", sample -> sample.store.diskBytes());
         gauge(
                 "aitta.store.memory.bytes",
                 "Data in memory that the store has not flushed yet",
-                one -> one.store.memoryBytes());
-        gauge("aitta.store.keys", "Approximate number of rows of all replicas", one -> one.store.keys());
-        gauge("aitta.store.compactions.running", "Compactions that are running", one -> one.store.compactions());
-        gauge("aitta.store.flushes.running", "Flushes that are running", one -> one.store.flushes());
+                sample -> sample.store.memoryBytes());
+        gauge("aitta.store.keys", "Approximate number of rows of all replicas", sample -> sample.store.keys());
+        gauge("aitta.store.compactions.running", "Compactions that are running", sample -> sample.store.compactions());
+        gauge("aitta.store.flushes.running", "Flushes that are running", sample -> sample.store.flushes());
         gauge(
                 "aitta.store.compaction.pending.bytes",
                 "Data that compactions must still rewrite",
-                one -> one.store.pendingCompactionBytes());
+                sample -> sample.store.pendingCompactionBytes());
         gauge(
                 "aitta.store.throttled",
                 "1 while the store delays writes because flushes or compactions are late, else 0",
-                one -> one.store.throttled());
+                sample -> sample.store.throttled());
         gauge(
                 "aitta.store.background.errors",
                 "Flushes and compactions that failed",
-                one -> one.store.backgroundErrors());
-        gauge("aitta.store.cache.size.bytes", "Memory in use by the block cache", one -> one.store.cacheBytes());
-        gauge("aitta.store.cache.capacity.bytes", "Capacity of the block cache", one -> one.store.cacheCapacityBytes());
-        counter("aitta.store.cache.hits", "Blocks found in the cache", one -> one.store.cacheHits());
-        counter("aitta.store.cache.misses", "Blocks read from disk", one -> one.store.cacheMisses());
+                sample -> sample.store.backgroundErrors());
+        gauge("aitta.store.cache.size.bytes", "Memory in use by the block cache", sample -> sample.store.cacheBytes());
+        gauge("aitta.store.cache.capacity.bytes", "Capacity of the block cache", sample -> sample.store.cacheCapacityBytes());
+        counter("aitta.store.cache.hits", "Blocks found in the cache", sample -> sample.store.cacheHits());
+        counter("aitta.store.cache.misses", "Blocks read from disk", sample -> sample.store.cacheMisses());
         counter(
                 "aitta.store.compaction.read.bytes",
                 "Data read by compactions",
-                one -> one.store.compactionReadBytes());
+                sample -> sample.store.compactionReadBytes());
         counter(
                 "aitta.store.compaction.written.bytes",
                 "Data written by compactions",
-                one -> one.store.compactionWriteBytes());
+                sample -> sample.store.compactionWriteBytes());
     }
 
     private void gauge(String name, String description, ToDoubleFunction<SampledMeters> value) {

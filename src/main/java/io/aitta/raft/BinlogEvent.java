@@ -27,9 +27,9 @@ public sealed interface BinlogEvent {
      *
      * @param term the term of that primary
      * @param acknowledged the highest index that may have been committed with this replica's acknowledgement
-     * @param copied whether a snapshot has been installed since
+     * @param hasSnapshot whether a snapshot has been installed since
      */
-    record VoteLost(NodeId primary, Term term, LogIndex acknowledged, boolean copied) implements BinlogEvent {}
+    record VoteLost(NodeId primary, Term term, LogIndex acknowledged, boolean hasSnapshot) implements BinlogEvent {}
 
     /** Consecutive entries. They replace everything in the log from the index of the first one on. */
     record Appended(List<Entry> entries) implements BinlogEvent {}

@@ -100,7 +100,7 @@ public final class PersistentState {
     }
 
     private void regainVote() {
-        voteLost = voteLost.filter(lost -> !lost.copied()
+        voteLost = voteLost.filter(lost -> !lost.hasSnapshot()
                 || lost.acknowledged().isAfter(log.lastIndex())
                         && !log.lastTerm().isNewerThan(lost.term()));
     }

@@ -86,9 +86,9 @@ final class Progress {
 
     /** A message was sent that agrees up to {@code last} and names the commit index. */
     void commitIndexSent(LogIndex commit, LogIndex last, long nowNanos) {
-        var told = LogIndex.min(commit, last);
-        if (told.isAfter(commitSent)) {
-            commitSent = told;
+        var announced = LogIndex.min(commit, last);
+        if (announced.isAfter(commitSent)) {
+            commitSent = announced;
             commitSentNanos = nowNanos;
         }
     }

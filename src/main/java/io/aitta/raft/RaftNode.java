@@ -112,7 +112,7 @@ public final class RaftNode {
             long lease = Math.max(config.leaseNanos(), state.ballot().leaseNanos());
             promiseUntil = nowNanos + lease + config.driftNanos();
         }
-        state.voteLost().filter(lost -> !lost.copied()).ifPresent(lost -> snapshots.request(lost, ready));
+        state.voteLost().filter(lost -> !lost.hasSnapshot()).ifPresent(lost -> snapshots.request(lost, ready));
         scheduleElection(nowNanos, membership);
         persisting = !ready.events().isEmpty();
         return ready;

@@ -131,7 +131,7 @@ final class SnapshotReceiver {
 
     /** Whether the disk was restored to an earlier state and no snapshot has replaced its data yet. */
     private boolean isDiskRestored() {
-        return state.voteLost().filter(lost -> !lost.copied()).isPresent();
+        return state.voteLost().filter(lost -> !lost.hasSnapshot()).isPresent();
     }
 
     private boolean isOfEarlierRecoveryEpoch(LogIndex index, Term term) {

@@ -43,7 +43,7 @@ public final class FakeScans {
     public volatile Function<PartitionId, CountReply> onCount = partition -> null;
 
     private final Map<Integer, TreeMap<ByteString, Value>> rows = new HashMap<>();
-    private final Map<String, TreeMap<ByteString, Value>> copies = new HashMap<>();
+    private final Map<String, TreeMap<ByteString, Value>> rowsBySnapshot = new HashMap<>();
     private int partitions = 16;
     private long last;
     /** The changes by log index. */
@@ -78,12 +78,12 @@ public final class FakeScans {
     /** Closes all snapshots, as if they had been unused for too long. */
     public synchronized void forgetSnapshots() {
         snapshots.clear();
-        copies.clear();
+        rowsBySnapshot.clear();
     }
 
     public synchronized void release(String snapshot) {
         snapshots.remove(snapshot);
-        copies.remove(snapshot);
+        rowsBySnapshot.remove(snapshot);
     }
 
     public synchronized CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level) {
@@ -100,20 +100,20 @@ public final class FakeScans {
 
     private ScanReply respond(PartitionId partition, ScanQuery query) {
         String snapshot = query.snapshot();
-        if (!snapshot.isEmpty() && !copies.containsKey(snapshot)) {
+        if (!snapshot.isEmpty() && !rowsBySnapshot.containsKey(snapshot)) {
             if (!query.relaxed()) {
-                return new Rejection(ErrorReason.SCAN_EXPIRED, "the moment is gone");
+                return new Rejection(ErrorReason.SCAN_EXPIRED, "the snapshot is gone");
             }
             snapshot = "";
         }
         if (snapshot.isEmpty()) {
             snapshot = "n1/" + ++last;
-            copies.put(snapshot, new TreeMap<>(rows(partition.partition())));
+            rowsBySnapshot.put(snapshot, new TreeMap<>(rows(partition.partition())));
             snapshots.add(snapshot);
         }
         var page = new ArrayList<ReplicaStore.Row>();
         int bytes = 0;
-        for (var entry : copies.get(snapshot).entrySet()) {
+        for (var entry : rowsBySnapshot.get(snapshot).entrySet()) {
             var key = entry.getKey();
             boolean isAfter = query.after() == null
                     || ByteString.unsignedLexicographicalComparator().compare(key, query.after()) > 0;

@@ -74,7 +74,7 @@ class MemoryBudgetTest {
         var client = client(30 * MIB);
 
         var crowd = IntStream.range(0, 2000)
-                .mapToObj(i -> budget.open("stranger", 64 << 10))
+                .mapToObj(i -> budget.open("anonymous", 64 << 10))
                 .toList();
 
         assertThat(client.isClosed()).isFalse();

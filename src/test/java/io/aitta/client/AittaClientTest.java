@@ -82,8 +82,8 @@ class AittaClientTest extends SingleNodeFixture {
     void aNodeThatIsSilentDoesNotUseUpTheWholeDeadline() {
         restartVersions();
         proxy.hangNext();
-        var patient = client.table("default").withDeadline(Duration.ofSeconds(2));
-        assertThat(patient.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
+        var withLongDeadline = client.table("default").withDeadline(Duration.ofSeconds(2));
+        assertThat(withLongDeadline.set(utf8("a"), utf8("1")).await()).isEqualTo(1);
     }
 
     @Test
@@ -208,8 +208,8 @@ class AittaClientTest extends SingleNodeFixture {
     void afterALostReplyARejectionDoesNotMeanThatNothingHappened() {
         proxy.loseNextResponse();
         rejectFromNowOn();
-        var patient = client.table("default").withDeadline(LONG);
-        assertThatThrownBy(() -> patient.set(utf8("a"), utf8("1")).await())
+        var withLongDeadline = client.table("default").withDeadline(LONG);
+        assertThatThrownBy(() -> withLongDeadline.set(utf8("a"), utf8("1")).await())
                 .isInstanceOf(OutcomeUnknown.class)
                 .hasMessageContaining("too few voters");
     }

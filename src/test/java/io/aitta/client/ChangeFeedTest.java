@@ -267,8 +267,8 @@ class ChangeFeedTest extends SingleNodeFixture {
     void a_caller_that_stops_waiting_loses_no_change() throws Exception {
         var feed = watch(WatchTarget.table());
         var next = feed.next();
-        var impatient = next.toCompletableFuture().orTimeout(1, TimeUnit.MILLISECONDS);
-        assertThatThrownBy(impatient::join).hasCauseInstanceOf(TimeoutException.class);
+        var withShortTimeout = next.toCompletableFuture().orTimeout(1, TimeUnit.MILLISECONDS);
+        assertThatThrownBy(withShortTimeout::join).hasCauseInstanceOf(TimeoutException.class);
         set("k", "v");
         assertThat(get(next)).extracting(Change::value).containsExactly(bytes("v"));
     }

@@ -97,7 +97,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     @Test
-    void aWatchSeesEveryEpochAndGoesOnWhenItsNodeIsGone() throws Exception {
+    void aWatchSeesEveryEpochAndContinuesWhenItsNodeIsGone() throws Exception {
         BlockingQueue<Topology> seen = new LinkedBlockingQueue<>();
         try (var onlyFirst = AittaClient.builder()
                         .endpoints(List.of(proxy.endpoint(0)))

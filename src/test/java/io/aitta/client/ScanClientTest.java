@@ -92,7 +92,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void anExpiredScanSaysSoAndCanGoOnWhereItWasIfItIsRelaxed() {
+    void anExpiredScanSaysSoAndCanContinueWhereItWasIfItIsRelaxed() {
         put("k", 25);
         var first =
                 table.scanPage(KeyRange.all(), PAGES_OF_TEN, ByteString.EMPTY).await();
@@ -108,7 +108,7 @@ class ScanClientTest extends SingleNodeFixture {
     }
 
     @Test
-    void aScanThatFailedGoesOnWhenItIsAskedAgain() {
+    void aScanThatFailedContinuesWhenItIsAskedAgain() {
         put("k", 15);
         try (var scan = table.scan(KeyRange.all(), PAGES_OF_TEN)) {
             for (int i = 0; i < 10; i++) {

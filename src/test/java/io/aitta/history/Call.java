@@ -8,7 +8,7 @@ package io.aitta.history;
  *     time after its call, or never
  */
 public record Call(
-        int id, String process, Operation operation, long invokedNanos, long returnedNanos, Answer response) {
+        int id, String process, Operation operation, long invokedNanos, long returnedNanos, Response response) {
     public static final long OPEN = Long.MAX_VALUE;
 
     public boolean isOpen() {

@@ -33,7 +33,7 @@ public final class History {
         return id;
     }
 
-    public synchronized void ok(int id, Answer response) {
+    public synchronized void ok(int id, Response response) {
         var call = unended(id);
         calls.set(id, new Call(id, call.process(), call.operation(), call.invokedNanos(), nanos.getAsLong(), response));
     }

@@ -61,7 +61,7 @@ public final class Linearizability {
             var verdict = Search.run(entry.getValue(), maxSteps);
             if (verdict == Search.Verdict.IMPOSSIBLE) {
                 return explain(entry.getKey(), entry.getValue(), maxSteps);
-            } else if (verdict == Search.Verdict.GAVE_UP) {
+            } else if (verdict == Search.Verdict.ABORTED) {
                 undecided = new Result.Undecided(entry.getKey(), maxSteps);
             }
         }

@@ -21,53 +21,53 @@ class LinearizabilityTest {
     private static final class Calls {
         private final List<Call> calls = new ArrayList<>();
 
-        Calls call(Operation operation, long from, long to, Answer response) {
+        Calls call(Operation operation, long from, long to, Response response) {
             calls.add(new Call(calls.size(), "c" + calls.size(), operation, from, to, response));
             return this;
         }
 
         Calls set(String value, long from, long to) {
-            return call(Operation.set("k", value), from, to, Answer.NOTHING);
+            return call(Operation.set("k", value), from, to, Response.NOTHING);
         }
 
         Calls sees(String value, long from, long to) {
-            return call(new Operation.Get("k"), from, to, Answer.value(value));
+            return call(new Operation.Get("k"), from, to, Response.value(value));
         }
 
         Calls seesNothing(long from, long to) {
-            return call(new Operation.Get("k"), from, to, Answer.absent());
+            return call(new Operation.Get("k"), from, to, Response.absent());
         }
 
         Calls cas(String expected, String value, boolean did, long from, long to) {
             var operation = new Operation.Cas("k", Optional.ofNullable(expected), value);
-            return call(operation, from, to, Answer.did(did));
+            return call(operation, from, to, Response.did(did));
         }
 
         Calls append(String suffix, String result, long from, long to) {
-            return call(new Operation.Append("k", suffix), from, to, Answer.value(result));
+            return call(new Operation.Append("k", suffix), from, to, Response.value(result));
         }
 
         Calls delete(boolean existed, long from, long to) {
-            return call(new Operation.Delete("k"), from, to, Answer.did(existed));
+            return call(new Operation.Delete("k"), from, to, Response.did(existed));
         }
 
         Calls setFor(long timeToLive, String value, long from, long to) {
-            return call(new Operation.Put("k", value, timeToLive), from, to, Answer.NOTHING);
+            return call(new Operation.Put("k", value, timeToLive), from, to, Response.NOTHING);
         }
 
         Calls increment(String result, long from, long to) {
-            return call(new Operation.Increment("k", 1), from, to, Answer.value(result));
+            return call(new Operation.Increment("k", 1), from, to, Response.value(result));
         }
 
         /** A transaction on two keys: sets both to {@code value} if the first is {@code expected}, else reads both. */
-        Calls both(String expected, String value, boolean did, long from, long to, Answer... told) {
-            return call(bothOr(expected, value), from, to, new Answer.Steps(did, List.of(told)));
+        Calls both(String expected, String value, boolean did, long from, long to, Response... told) {
+            return call(bothOr(expected, value), from, to, new Response.Steps(did, List.of(told)));
         }
 
         Calls seesBoth(String one, String other, long from, long to) {
             var reads = List.<Operation>of(new Operation.Get("{k}1"), new Operation.Get("{k}2"));
-            var told = List.of(Answer.value(one), Answer.value(other));
-            return call(new Operation.Transaction(List.of(), reads, List.of()), from, to, new Answer.Steps(true, told));
+            var told = List.of(Response.value(one), Response.value(other));
+            return call(new Operation.Transaction(List.of(), reads, List.of()), from, to, new Response.Steps(true, told));
         }
 
         Calls unknown(Operation operation, long from) {
@@ -173,12 +173,12 @@ class LinearizabilityTest {
                                 .seesNothing(6, 7)),
                 good(
                         "keys that have nothing to do with each other",
-                        history().set("a", 0, 1).call(new Operation.Get("other"), 2, 3, Answer.absent())),
+                        history().set("a", 0, 1).call(new Operation.Get("other"), 2, 3, Response.absent())),
                 good(
                         "a response that nobody looked at",
                         history()
                                 .set("a", 0, 1)
-                                .call(new Operation.Delete("k"), 2, 3, Answer.NOTHING)
+                                .call(new Operation.Delete("k"), 2, 3, Response.NOTHING)
                                 .seesNothing(4, 5)));
     }
 
@@ -245,8 +245,8 @@ class LinearizabilityTest {
                 good(
                         "both or none",
                         history()
-                                .both(null, "a", true, 0, 1, Answer.NOTHING, Answer.NOTHING)
-                                .both(null, "b", false, 2, 3, Answer.value("a"), Answer.value("a"))
+                                .both(null, "a", true, 0, 1, Response.NOTHING, Response.NOTHING)
+                                .both(null, "b", false, 2, 3, Response.value("a"), Response.value("a"))
                                 .seesBoth("a", "a", 4, 5)),
                 good(
                         "two unknown writes of different keys, both seen",
@@ -257,8 +257,8 @@ class LinearizabilityTest {
                 good(
                         "a write of one key in between",
                         history()
-                                .both(null, "a", true, 0, 1, Answer.NOTHING, Answer.NOTHING)
-                                .call(Operation.set("{k}2", "b"), 2, 3, Answer.NOTHING)
+                                .both(null, "a", true, 0, 1, Response.NOTHING, Response.NOTHING)
+                                .call(Operation.set("{k}2", "b"), 2, 3, Response.NOTHING)
                                 .seesBoth("a", "b", 4, 5)),
                 good(
                         "an unknown one that happened",
@@ -267,7 +267,7 @@ class LinearizabilityTest {
                         "an unknown one that did not",
                         history()
                                 .unknown(bothOr(null, "a"), 0)
-                                .both(null, "b", true, 2, 3, Answer.NOTHING, Answer.NOTHING)
+                                .both(null, "b", true, 2, 3, Response.NOTHING, Response.NOTHING)
                                 .seesBoth("b", "b", 4, 5)));
     }
 
@@ -277,20 +277,20 @@ class LinearizabilityTest {
                 bad(
                         "half of one",
                         history()
-                                .call(Operation.set("{k}1", "x"), 0, 1, Answer.NOTHING)
-                                .call(Operation.set("{k}2", "x"), 0, 1, Answer.NOTHING)
-                                .both("x", "a", true, 2, 9, Answer.NOTHING, Answer.NOTHING)
+                                .call(Operation.set("{k}1", "x"), 0, 1, Response.NOTHING)
+                                .call(Operation.set("{k}2", "x"), 0, 1, Response.NOTHING)
+                                .both("x", "a", true, 2, 9, Response.NOTHING, Response.NOTHING)
                                 .seesBoth("a", "x", 3, 4)),
                 bad(
                         "a compare that did not hold",
                         history()
-                                .both(null, "a", true, 0, 1, Answer.NOTHING, Answer.NOTHING)
-                                .both(null, "b", true, 2, 3, Answer.NOTHING, Answer.NOTHING)),
+                                .both(null, "a", true, 0, 1, Response.NOTHING, Response.NOTHING)
+                                .both(null, "b", true, 2, 3, Response.NOTHING, Response.NOTHING)),
                 bad(
                         "keys each right, but not at one time",
                         history()
-                                .both(null, "a", true, 0, 1, Answer.NOTHING, Answer.NOTHING)
-                                .both("a", "b", true, 2, 3, Answer.NOTHING, Answer.NOTHING)
+                                .both(null, "a", true, 0, 1, Response.NOTHING, Response.NOTHING)
+                                .both("a", "b", true, 2, 3, Response.NOTHING, Response.NOTHING)
                                 .seesBoth("b", "a", 4, 5)));
     }
 
@@ -319,7 +319,7 @@ class LinearizabilityTest {
                         "a time that was taken away",
                         history()
                                 .setFor(TTL, "a", 0, 1)
-                                .call(new Operation.Expire("k", 0), 2, 3, Answer.did(true))
+                                .call(new Operation.Expire("k", 0), 2, 3, Response.did(true))
                                 .sees("a", 5 * TTL, 5 * TTL + 1)),
                 good(
                         "an unknown write, and nobody knows when it is over",
@@ -347,7 +347,7 @@ class LinearizabilityTest {
                         "a time taken away in vain",
                         history()
                                 .setFor(TTL, "a", 0, 1)
-                                .call(new Operation.Expire("k", 0), 2, 3, Answer.did(true))
+                                .call(new Operation.Expire("k", 0), 2, 3, Response.did(true))
                                 .seesNothing(5 * TTL, 5 * TTL + 1)));
     }
 
@@ -371,7 +371,7 @@ class LinearizabilityTest {
     @Test
     void reportsTheKeyAndTheImpossibleResponse() {
         var verdict = history()
-                .call(Operation.set("fine", "v"), 0, 1, Answer.NOTHING)
+                .call(Operation.set("fine", "v"), 0, 1, Response.NOTHING)
                 .set("a", 0, 1)
                 .set("b", 2, 3)
                 .sees("a", 4, 5)
@@ -391,7 +391,7 @@ class LinearizabilityTest {
     void abortsAtTheStepLimit() {
         var calls = history();
         for (int i = 0; i < 40; i++) {
-            calls.call(new Operation.Append("k", "" + i), 0, 100, Answer.NOTHING);
+            calls.call(new Operation.Append("k", "" + i), 0, 100, Response.NOTHING);
         }
         calls.sees("never", 0, 100);
         assertThat(Linearizability.check(calls.calls, 1000)).isEqualTo(new Result.Undecided("k", 1000));
@@ -442,7 +442,7 @@ class LinearizabilityTest {
     void failedCallsDoNotCount() {
         var history = new History();
         history.fail(history.invoke("c", Operation.set("k", "a")));
-        history.ok(history.invoke("c", new Operation.Get("k")), Answer.absent());
+        history.ok(history.invoke("c", new Operation.Get("k")), Response.absent());
         assertThat(Linearizability.check(history).isLinearizable()).isTrue();
         assertThat(history.calls()).hasSize(1);
     }

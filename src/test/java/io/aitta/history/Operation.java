@@ -41,7 +41,7 @@ public sealed interface Operation {
     }
 
     /** The result of an operation: the state after it and its response. */
-    record Transition(State state, Answer response) {}
+    record Transition(State state, Response response) {}
 
     /**
      * The time in which an operation happens.
@@ -78,7 +78,7 @@ public sealed interface Operation {
 
         @Override
         public Transition on(State state, When when) {
-            return new Transition(state, new Answer.Value(when.find(state, key).map(State.Held::value)));
+            return new Transition(state, new Response.Value(when.find(state, key).map(State.Held::value)));
         }
 
         @Override
@@ -96,7 +96,7 @@ public sealed interface Operation {
 
         @Override
         public Transition on(State state, When when) {
-            return new Transition(state.with(key, when.held(value, timeToLiveNanos)), Answer.NOTHING);
+            return new Transition(state.with(key, when.held(value, timeToLiveNanos)), Response.NOTHING);
         }
 
         @Override
@@ -119,7 +119,7 @@ public sealed interface Operation {
         @Override
         public Transition on(State state, When when) {
             boolean existed = when.find(state, key).isPresent();
-            return new Transition(existed ? state.without(key) : state, Answer.did(existed));
+            return new Transition(existed ? state.without(key) : state, Response.did(existed));
         }
     }
 
@@ -133,7 +133,7 @@ public sealed interface Operation {
         @Override
         public Transition on(State state, When when) {
             boolean holds = when.find(state, key).map(State.Held::value).equals(expected);
-            return new Transition(holds ? state.with(key, State.Held.forEver(value)) : state, Answer.did(holds));
+            return new Transition(holds ? state.with(key, State.Held.forEver(value)) : state, Response.did(holds));
         }
     }
 
@@ -148,7 +148,7 @@ public sealed interface Operation {
         public Transition on(State state, When when) {
             var held = when.find(state, key).orElse(State.Held.forEver(""));
             var longer = held.withValue(held.value() + suffix);
-            return new Transition(state.with(key, longer), Answer.value(longer.value()));
+            return new Transition(state.with(key, longer), Response.value(longer.value()));
         }
     }
 
@@ -163,7 +163,7 @@ public sealed interface Operation {
         public Transition on(State state, When when) {
             var held = when.find(state, key).orElse(State.Held.forEver("0"));
             var sum = held.withValue(Long.toString(Long.parseLong(held.value()) + amount));
-            return new Transition(state.with(key, sum), Answer.value(sum.value()));
+            return new Transition(state.with(key, sum), Response.value(sum.value()));
         }
     }
 
@@ -179,7 +179,7 @@ public sealed interface Operation {
             var found = when.find(state, key);
             var after = found.map(held -> state.with(key, when.held(held.value(), timeToLiveNanos)))
                     .orElse(state);
-            return new Transition(after, Answer.did(found.isPresent()));
+            return new Transition(after, Response.did(found.isPresent()));
         }
     }
 
@@ -206,13 +206,13 @@ public sealed interface Operation {
                     .map(State.Held::value)
                     .equals(compare.expected()));
             var after = state;
-            var responses = new ArrayList<Answer>();
+            var responses = new ArrayList<Response>();
             for (var operation : holds ? then : otherwise) {
                 var step = operation.on(after, when);
                 after = step.state();
                 responses.add(step.response());
             }
-            return new Transition(after, new Answer.Steps(holds, responses));
+            return new Transition(after, new Response.Steps(holds, responses));
         }
 
         @Override

@@ -29,7 +29,7 @@ final class Search {
     enum Verdict {
         POSSIBLE,
         IMPOSSIBLE,
-        GAVE_UP
+        ABORTED
     }
 
     /** An open call in the order whose keys no later call has used yet, and the keys that it changed. */
@@ -158,7 +158,7 @@ final class Search {
         stack.add(new Frame(State.EMPTY, Set.of()));
         for (long steps = 0; endedDone < ended; steps++) {
             if (steps >= maxSteps) {
-                return Verdict.GAVE_UP;
+                return Verdict.ABORTED;
             }
             var choice = stack.get(stack.size() - 1).takeNext();
             if (choice == null) {
@@ -240,10 +240,10 @@ final class Search {
     /** Whether the call changes nothing in any state in which its response is right. */
     private static boolean isIdle(Call call) {
         if (call.operation() instanceof Operation.Transaction transaction
-                && call.response() instanceof Answer.Steps steps) {
+                && call.response() instanceof Response.Steps steps) {
             var doneThen = steps.held() ? transaction.then() : transaction.otherwise();
             return doneThen.stream().allMatch(Operation::isRead);
         }
-        return call.operation().isRead() || call.response().equals(Answer.did(false));
+        return call.operation().isRead() || call.response().equals(Response.did(false));
     }
 }

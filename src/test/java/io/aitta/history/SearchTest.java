@@ -50,19 +50,19 @@ class SearchTest {
         var results = Arbitraries.of("1", "2", "12", "21", "22", "3");
         var times = Arbitraries.of(0L, State.CLOCKS_NANOS + 2, State.CLOCKS_NANOS + 5);
         var gets = Combinators.combine(keys, found)
-                .as((key, value) -> kind(new Operation.Get(key), new Answer.Value(value)));
+                .as((key, value) -> kind(new Operation.Get(key), new Response.Value(value)));
         var puts = Combinators.combine(keys, values, times)
-                .as((key, value, time) -> kind(new Operation.Put(key, value, time), Answer.NOTHING));
+                .as((key, value, time) -> kind(new Operation.Put(key, value, time), Response.NOTHING));
         var exchanges = Combinators.combine(keys, found, values, did)
-                .as((key, expected, value, yes) -> kind(new Operation.Cas(key, expected, value), Answer.did(yes)));
-        var deletes = Combinators.combine(keys, Arbitraries.of(Answer.did(true), Answer.did(false), Answer.NOTHING))
+                .as((key, expected, value, yes) -> kind(new Operation.Cas(key, expected, value), Response.did(yes)));
+        var deletes = Combinators.combine(keys, Arbitraries.of(Response.did(true), Response.did(false), Response.NOTHING))
                 .as((key, response) -> kind(new Operation.Delete(key), response));
         var appends = Combinators.combine(keys, values, results)
-                .as((key, suffix, result) -> kind(new Operation.Append(key, suffix), Answer.value(result)));
+                .as((key, suffix, result) -> kind(new Operation.Append(key, suffix), Response.value(result)));
         var increments = Combinators.combine(keys, results)
-                .as((key, result) -> kind(new Operation.Increment(key, 1), Answer.value(result)));
+                .as((key, result) -> kind(new Operation.Increment(key, 1), Response.value(result)));
         var expirations = Combinators.combine(keys, times, did)
-                .as((key, time, yes) -> kind(new Operation.Expire(key, time), Answer.did(yes)));
+                .as((key, time, yes) -> kind(new Operation.Expire(key, time), Response.did(yes)));
         var kinds = Arbitraries.frequencyOf(
                 Tuple.of(4, gets),
                 Tuple.of(4, puts),
@@ -90,10 +90,10 @@ class SearchTest {
                                 List.of(new Operation.Compare("{k}a", expected)),
                                 List.of(Operation.set("{k}a", value), new Operation.Get("{k}b")),
                                 List.of(Operation.set("{k}b", value))),
-                        new Answer.Steps(held, List.of(held ? new Answer.Value(other) : Answer.NOTHING))));
+                        new Response.Steps(held, List.of(held ? new Response.Value(other) : Response.NOTHING))));
     }
 
-    private static Call kind(Operation operation, Answer response) {
+    private static Call kind(Operation operation, Response response) {
         return new Call(0, "c", operation, 0, 0, response);
     }
 

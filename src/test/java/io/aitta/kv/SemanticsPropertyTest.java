@@ -41,7 +41,7 @@ import net.jqwik.api.ShrinkingMode;
 import net.jqwik.api.Tuple;
 
 /**
- * Checks random operations and retries, in batches of any size while time goes on. The outcomes and the state must be
+ * Checks random operations and retries, in batches of any size while time continues. The outcomes and the state must be
  * those of {@link ReferenceModel}, also on a replica that is restarted after every batch. The changes that a batch
  * reports must lead from the state before it to the state after it.
  */

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AdminGrpc.AdminBlockingStub;
@@ -62,7 +63,7 @@ final class AdminCommands {
                 admin.removeNode(RemoveNodeRequest.newBuilder().setNode(node.id).build()));
     }
 
-    void giveUp(NodeProcess node) {
+    void declareLost(NodeProcess node) {
         ask(admin -> admin.removeNode(
                 RemoveNodeRequest.newBuilder().setNode(node.id).setForce(true).build()));
     }

@@ -4,6 +4,7 @@ import static io.aitta.multijvm.Load.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.cli.Shell;
 import io.aitta.cli.tools.backup.BackupCreator;
 import io.aitta.cli.tools.backup.BackupDirectory;
@@ -64,13 +65,13 @@ class BackupIT {
                 .table(TABLE)
                 .set(bytes("expiring"), bytes("later"), SetOptions.DEFAULT.expiringAfter(LIFE))
                 .await();
-        Map<String, Integer> beforeMark;
+        Map<String, Integer> beforeBackup;
         try {
             writeOn(cluster);
             backUpWhileANodeIsKilled(cluster);
             int before = acknowledged.size();
             Await.until("more is written", Duration.ofSeconds(60), () -> acknowledged.size() > before + 200);
-            beforeMark = new HashMap<>(acknowledged);
+            beforeBackup = new HashMap<>(acknowledged);
             backUpWhatChanged(cluster);
         } finally {
             ended.set(true);
@@ -88,7 +89,7 @@ class BackupIT {
         var another = stage.shared(Cluster.Plan.of(3));
         restore(another);
         assertThat(another.partitionsOf(TABLE)).isEqualTo(5);
-        findAll(another, beforeMark);
+        findAll(another, beforeBackup);
         var table = another.client(Duration.ofSeconds(10)).table(TABLE);
         long left = table.timeToLive(bytes("expiring"))
                 .await()
@@ -217,7 +218,7 @@ class BackupIT {
                 assertThat(text).isEqualTo(value(number).toStringUtf8());
             }
         }
-        stage.say("all %,d keys that were acknowledged before the mark are there", keys.size());
+        stage.say("all %,d keys that were acknowledged before the backup are there", keys.size());
     }
 
     private void rejectsToOverwrite(Cluster cluster) throws IOException {

@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import io.aitta.Await;
 import io.aitta.Programs;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import io.aitta.Await;
 import io.aitta.LoopDisk;
 import io.aitta.cli.node.HugePages;
 import io.aitta.client.AittaClient;
@@ -227,7 +228,7 @@ final class Cluster implements AutoCloseable {
         return client;
     }
 
-    /** Closes all clients, which would otherwise go on to watch the topology. */
+    /** Closes all clients, which would otherwise keep watching the topology. */
     void closeClients() {
         clients.forEach(AittaClient::close);
         clients.clear();

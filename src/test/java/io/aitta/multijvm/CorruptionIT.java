@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaFuture;

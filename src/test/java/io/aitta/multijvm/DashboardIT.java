@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
@@ -72,13 +73,13 @@ class DashboardIT {
     @AfterEach
     void nothingWentWrongInThePage() {
         var complaints = page.complaints();
-        var strangers = page.sent().stream()
+        var foreignRequests = page.sent().stream()
                 .map(Page.Sent::url)
                 .filter(url -> cluster.nodes().stream().noneMatch(node -> url.startsWith(pageOf(node))))
                 .toList();
         page.close();
         assertThat(complaints).isEmpty();
-        assertThat(strangers).isEmpty();
+        assertThat(foreignRequests).isEmpty();
     }
 
     private void open() {

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.LoopDisk;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -92,7 +93,7 @@ class DiskFaultsIT {
             // Lets one write of each journal through.
             Await.pass(Duration.ofMillis(20));
         }
-        load.goesOn(1);
+        load.awaitProgress(1);
         assertThat(load.failures())
                 .as("%d disks with stalls of %s", slow.size(), stall)
                 .isEmpty();
@@ -118,7 +119,7 @@ class DiskFaultsIT {
             cluster.diskOf(victim).thaw();
             Probes.awaitHealthy(victim);
             cluster.awaitWhole();
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
         }
     }
@@ -134,7 +135,7 @@ class DiskFaultsIT {
                         .isPresent());
                 hanging.forEach(LoopDisk::thaw);
                 cluster.awaitWhole();
-                load.goesOn();
+                load.awaitProgress();
             }
             load.verify();
         }
@@ -145,12 +146,12 @@ class DiskFaultsIT {
         try (var load = load()) {
             cluster.diskOf(victim).fail();
             Probes.awaitFailure(victim, "/ready", "the journal cannot be written: ");
-            load.goesOn();
+            load.awaitProgress();
 
             cluster.kill(victim);
             cluster.diskOf(victim).remount();
             cluster.restart(victim);
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
         }
     }

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.LiveFiles;
 import io.aitta.client.WriteOutcome;
 import io.aitta.proto.v1.CreateTableRequest;

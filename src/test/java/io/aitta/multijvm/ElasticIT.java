@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
@@ -55,14 +56,14 @@ class ElasticIT {
                 assertThat(commands.replicasOn(cluster.node(4))).isPositive();
                 assertThat(commands.replicasOn(cluster.node(5))).isPositive();
             });
-            load.goesOn();
+            load.awaitProgress();
             bench.during("primaries transferred", () -> transfer(cluster, commands));
             var waits = commands.transferMillis();
             bench.during("from 3 to 5 replicas", () -> {
                 commands.setReplicas("bench", 5);
                 commands.awaitSettled();
             });
-            load.goesOn();
+            load.awaitProgress();
             bench.during("from 5 to 3 replicas", () -> {
                 commands.setReplicas("bench", 3);
                 commands.awaitSettled();
@@ -75,7 +76,7 @@ class ElasticIT {
                 leaving.awaitExit();
                 cluster.forget(leaving);
             });
-            load.goesOn();
+            load.awaitProgress();
             bench.during("a node killed for good", () -> {
                 var lost = cluster.node("n3");
                 cluster.kill(lost);
@@ -84,10 +85,10 @@ class ElasticIT {
                 commands.awaitSettled();
             });
             bench.during("quiet again", () -> {});
-            load.goesOn();
+            load.awaitProgress();
             stage.say("%s", bench.table());
             stage.say(
-                    "%d hand-overs; requests waited: p50 %.1f, p90 %.1f, p99 %.1f, max %.1f ms",
+                    "%d primary transfers; requests waited: p50 %.1f, p90 %.1f, p99 %.1f, max %.1f ms",
                     waits.size(), rank(waits, 50), rank(waits, 90), rank(waits, 99), rank(waits, 100));
             stage.say("%s", load.summary());
             bench.verify();

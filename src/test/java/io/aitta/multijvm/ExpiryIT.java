@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Change;
 import io.aitta.client.KeyRange;
@@ -77,7 +78,7 @@ class ExpiryIT {
             paused.pause();
             keys.awaitExpired(0.6);
             paused.resume();
-            stage.say("%s goes on", paused);
+            stage.say("%s resumes", paused);
             keys.awaitExpired(1);
             keys.awaitReadEverywhere();
             keys.verify();
@@ -104,7 +105,7 @@ class ExpiryIT {
             long begin = System.nanoTime();
             awaitRemoved(removed, feed::poll);
             double seconds = (System.nanoTime() - begin) / 1e9;
-            client.goesOn(50);
+            client.awaitProgress(50);
             stage.say("beside expiry:  %s; %d keys were removed in %.1f s", client.latencies(), KEYS, seconds);
             var count = many.count(KeyRange.ofPrefix(prefix)).await();
             assertThat(count.exact()).isTrue();

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -21,7 +22,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(240)
 class FailoverIT {
     private static final Duration LIMIT = Duration.ofSeconds(5);
-    private static final Duration PATIENT = Duration.ofSeconds(60);
+    private static final Duration LONG_TIMEOUT = Duration.ofSeconds(60);
     private static final String TABLE = "default";
 
     @RegisterExtension
@@ -103,7 +104,7 @@ class FailoverIT {
             Probes.awaitFailure(victim, "/ready", "replication port");
             assertShort(gaps, "blocked replication port");
             createTable(cluster.allBut(victim));
-            Await.until("the orchestrator has moved", PATIENT, () -> cluster.orchestrator() != victim);
+            Await.until("the orchestrator has moved", LONG_TIMEOUT, () -> cluster.orchestrator() != victim);
         }
         cluster.awaitWhole();
     }
@@ -116,7 +117,7 @@ class FailoverIT {
             firewall.dropLargePackets(victim);
             Probes.awaitFailure(victim, "/ready", "large packets");
             assertShort(gaps, "lost large packets");
-            Await.until(victim + " has no primaries", PATIENT, () -> cluster.primariesOn(victim) == 0);
+            Await.until(victim + " has no primaries", LONG_TIMEOUT, () -> cluster.primariesOn(victim) == 0);
         }
         cluster.awaitWhole();
     }
@@ -152,14 +153,14 @@ class FailoverIT {
         var others = cluster.allBut(cluster.orchestrator());
         var node =
                 others.stream().max(Comparator.comparing(cluster::primariesOn)).orElseThrow();
-        Await.until(node + " has primaries", PATIENT, () -> cluster.primariesOn(node) > 0);
+        Await.until(node + " has primaries", LONG_TIMEOUT, () -> cluster.primariesOn(node) > 0);
         return node;
     }
 
     private void createTable(List<NodeProcess> via) {
         long begun = System.nanoTime();
         AdminGrpc.newBlockingStub(via.get(0).channel())
-                .withDeadlineAfter(PATIENT.toSeconds(), TimeUnit.SECONDS)
+                .withDeadlineAfter(LONG_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                 .createTable(CreateTableRequest.newBuilder()
                         .setName("made-during-a-fault")
                         .setPartitions(1)

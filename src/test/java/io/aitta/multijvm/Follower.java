@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Change;
 import io.aitta.client.ChangeFeed;

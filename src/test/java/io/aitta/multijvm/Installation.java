@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;

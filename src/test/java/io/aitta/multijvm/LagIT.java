@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.cli.Shell;
 import io.aitta.client.WriteOutcome;
 import java.time.Duration;
@@ -13,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A node is down while more and more data is written, with values of all sizes, and catches up while clients go on. */
+/** A node is down while more and more data is written, with values of all sizes, and catches up while clients continue. */
 @Timeout(600)
 class LagIT {
     /** More than a binlog keeps, in MB. For a longer test: {@code -Daitta.lag.megabytes=500}. */
@@ -49,7 +50,7 @@ class LagIT {
     private long snapshotsAfterMissing(long megabytes, String keyPrefix, Cluster cluster, Load load) {
         var away = cluster.withMostPrimaries();
         cluster.kill(away);
-        load.goesOn();
+        load.awaitProgress();
         write(cluster, keyPrefix, megabytes * 1_000_000);
         long begin = System.nanoTime();
         cluster.restart(away);
@@ -59,7 +60,7 @@ class LagIT {
         Await.until("all replicas are equal", Duration.ofSeconds(60), () -> compareReplicas(cluster)
                 .contains(ALL_EQUAL));
         stage.say("%s has caught up on %d MB after %.1f s", away, megabytes, (System.nanoTime() - begin) / 1e9);
-        load.goesOn();
+        load.awaitProgress();
         return away.get("/metrics")
                 .orElseThrow()
                 .body()

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.cli.QuickstartPorts;
 import java.io.IOException;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertAll;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -50,7 +51,7 @@ final class Load implements AutoCloseable {
     private static final Duration BUSY = Duration.ofSeconds(1);
 
     /** Deadline of the reads that check the data at the end. */
-    private static final Duration PATIENT = Duration.ofSeconds(10);
+    private static final Duration LONG_TIMEOUT = Duration.ofSeconds(10);
 
     private static final Duration PROGRESS_LIMIT = Duration.ofSeconds(30);
     private static final int PROGRESS_OPERATIONS = 30;
@@ -145,7 +146,7 @@ final class Load implements AutoCloseable {
 
     private Load begin() {
         workers.forEach(worker -> worker.thread.start());
-        goesOn();
+        awaitProgress();
         failures.clear();
         return this;
     }
@@ -208,14 +209,14 @@ final class Load implements AutoCloseable {
     // ---- for the tests ------------------------------------------------------------------------------------------
 
     /** Returns when every client has completed enough operations to use all its keys; fails if that takes too long. */
-    void goesOn() {
-        goesOn(PROGRESS_OPERATIONS);
+    void awaitProgress() {
+        awaitProgress(PROGRESS_OPERATIONS);
     }
 
     /** Returns when every client has completed this many more operations. */
-    void goesOn(int operations) {
+    void awaitProgress(int operations) {
         var before = workers.stream().map(worker -> worker.done.get()).toList();
-        Await.until(() -> "every client goes on; the last failures: " + lastFailures(), PROGRESS_LIMIT, () -> {
+        Await.until(() -> "every client continues; the last failures: " + lastFailures(), PROGRESS_LIMIT, () -> {
             beBusy(BUSY);
             assertThat(broken).isEmpty();
             boolean all = true;
@@ -239,7 +240,7 @@ final class Load implements AutoCloseable {
     /** Stops the clients, and checks the responses that they received against the data in the table. */
     void verify() {
         stop();
-        var keys = clients.apply(PATIENT).table(table);
+        var keys = clients.apply(LONG_TIMEOUT).table(table);
         assertAll(
                 () -> assertThat(broken).as("clients that broke").isEmpty(),
                 this::findEveryAcknowledged,
@@ -258,7 +259,7 @@ final class Load implements AutoCloseable {
     }
 
     private void findEveryAcknowledged() {
-        var reader = clients.apply(PATIENT).table(table);
+        var reader = clients.apply(LONG_TIMEOUT).table(table);
         var expected = new ArrayList<>(acknowledgedOnce.entrySet());
         assertThat(expected).isNotEmpty();
         for (int from = 0; from < expected.size(); from += READ_AT_ONCE) {

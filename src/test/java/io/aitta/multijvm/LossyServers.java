@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import io.aitta.Await;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -18,6 +18,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
+import io.aitta.Await;
 import io.aitta.api.grpc.RawHttp2;
 import io.aitta.api.redis.RespClient;
 import io.aitta.proto.v1.GetRequest;
@@ -80,7 +81,7 @@ class MemoryBudgetIT {
     @AfterEach
     void theBystanderWasServedAndAllMemoryIsReleased() throws Exception {
         try {
-            bystander.goesOn(10);
+            bystander.awaitProgress(10);
             stage.say(
                     "clients hold %d MB, %d evictions; the bystander: %s",
                     metric("aitta_client_memory_bytes") >> 20, evictions(), bystander.latencies());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.GetInfoRequest;

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.client.DeleteOutcome;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.Migration;
@@ -93,7 +94,7 @@ class MigrationFaultsIT {
                         new Fault(STEPS.get(number % STEPS.size()), Victim.values()[number % Victim.values().length]);
                 load.beBusy(Duration.ofSeconds(10));
                 round(cluster, commands, fault);
-                load.goesOn();
+                load.awaitProgress();
             }
             removeFilling(cluster);
             load.verify();

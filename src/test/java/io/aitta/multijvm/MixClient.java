@@ -10,7 +10,7 @@ import io.aitta.client.SetOptions;
 import io.aitta.client.Transaction;
 import io.aitta.client.TransactionResult;
 import io.aitta.client.VersionedValue;
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.history.History;
 import io.aitta.history.Operation;
 import java.time.Duration;
@@ -106,7 +106,7 @@ final class MixClient implements Load.Client {
     private boolean set(String key, String value) {
         return record(Operation.set(key, value), () -> {
             told.holds(key, keys.set(bytes(key), bytes(value)).await(), value);
-            return Answer.NOTHING;
+            return Response.NOTHING;
         });
     }
 
@@ -116,7 +116,7 @@ final class MixClient implements Load.Client {
             var result = keys.set(bytes(key), bytes(value), SetOptions.DEFAULT.expiringAfter(time))
                     .await();
             told.holds(key, result.version(), value);
-            return Answer.NOTHING;
+            return Response.NOTHING;
         });
     }
 
@@ -134,20 +134,20 @@ final class MixClient implements Load.Client {
         return record(new Operation.Cas(key, seenValue(key), value), () -> exchange(key, value, version));
     }
 
-    private Answer exchange(String key, String value, Condition condition) {
+    private Response exchange(String key, String value, Condition condition) {
         var result = keys.set(bytes(key), bytes(value), SetOptions.DEFAULT.onlyIf(condition))
                 .await();
         if (result.applied()) {
             told.holds(key, result.version(), value);
         }
-        return Answer.did(result.applied());
+        return Response.did(result.applied());
     }
 
     private boolean append(String key, String suffix) {
         return record(new Operation.Append(key, suffix), () -> {
             var result = keys.append(bytes(key), bytes(suffix)).await();
             told.wrote(key, result.version());
-            return new Answer.Length(result.length());
+            return new Response.Length(result.length());
         });
     }
 
@@ -158,21 +158,21 @@ final class MixClient implements Load.Client {
         });
     }
 
-    private Answer incremented(String key, long version, long value) {
+    private Response incremented(String key, long version, long value) {
         told.holds(key, version, Long.toString(value));
-        return Answer.value(Long.toString(value));
+        return Response.value(Long.toString(value));
     }
 
     private boolean delete(String key) {
         return record(
                 new Operation.Delete(key),
-                () -> Answer.did(keys.delete(bytes(key)).await()));
+                () -> Response.did(keys.delete(bytes(key)).await()));
     }
 
     private boolean expire(String key, Duration time) {
         return record(
                 new Operation.Expire(key, time.toNanos()),
-                () -> Answer.did(
+                () -> Response.did(
                         time.isZero()
                                 ? keys.persist(bytes(key)).await()
                                 : keys.expire(bytes(key), time).await()));
@@ -188,11 +188,11 @@ final class MixClient implements Load.Client {
                             .map(key -> io.aitta.client.Operation.get(bytes(key)))
                             .toArray(io.aitta.client.Operation[]::new)))
                     .await();
-            var responses = new ArrayList<Answer>();
+            var responses = new ArrayList<Response>();
             for (int i = 0; i < all.size(); i++) {
                 responses.add(saw(all.get(i), result.got(i)));
             }
-            return new Answer.Steps(true, responses);
+            return new Response.Steps(true, responses);
         });
     }
 
@@ -221,22 +221,22 @@ final class MixClient implements Load.Client {
         });
     }
 
-    private Answer wroteAll(String text, String other, String number, String value, TransactionResult result) {
+    private Response wroteAll(String text, String other, String number, String value, TransactionResult result) {
         told.holds(text, result.version(), value);
         var appended = result.appended(1);
         var incremented = result.incremented(2);
-        return new Answer.Steps(
+        return new Response.Steps(
                 true,
                 List.of(
-                        Answer.NOTHING,
-                        new Answer.Length(appended.length()),
+                        Response.NOTHING,
+                        new Response.Length(appended.length()),
                         incremented(number, incremented.version(), incremented.value()),
                         saw(other, result.got(3))));
     }
 
-    private Answer didNot(String text, TransactionResult result) {
+    private Response didNot(String text, TransactionResult result) {
         boolean existed = result.step(1, TransactionResult.Step.Deleted.class).existed();
-        return new Answer.Steps(false, List.of(saw(text, result.got(0)), Answer.did(existed)));
+        return new Response.Steps(false, List.of(saw(text, result.got(0)), Response.did(existed)));
     }
 
     // ---- the record ---------------------------------------------------------------------------------------------
@@ -249,18 +249,18 @@ final class MixClient implements Load.Client {
         return expected.map(value -> Condition.hasValue(bytes(value))).orElse(Condition.absent());
     }
 
-    private Answer saw(String key, Optional<VersionedValue> found) {
+    private Response saw(String key, Optional<VersionedValue> found) {
         if (found.isEmpty()) {
             seen.remove(key);
-            return Answer.absent();
+            return Response.absent();
         }
         var value = found.get();
         seen.put(key, value);
         told.holds(key, value.version(), value.utf8());
-        return Answer.value(value.utf8());
+        return Response.value(value.utf8());
     }
 
-    private boolean record(Operation operation, Supplier<Answer> call) {
+    private boolean record(Operation operation, Supplier<Response> call) {
         int id = history.invoke(name, operation);
         try {
             history.ok(id, call.get());

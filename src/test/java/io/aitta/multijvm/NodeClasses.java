@@ -76,7 +76,7 @@ final class NodeClasses {
                 Directories.delete(data);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("the archive of classes cannot be made", e);
+            throw new UncheckedIOException("the CDS archive cannot be made", e);
         }
         return ARCHIVE;
     }

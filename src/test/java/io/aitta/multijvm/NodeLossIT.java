@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.client.AittaException;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -25,7 +26,7 @@ class NodeLossIT {
             var victim = cluster.orchestrator();
             stage.say("kills %s", victim);
             cluster.kill(victim);
-            load.goesOn();
+            load.awaitProgress();
             // Until the cluster notices that the orchestrator is dead, the outcome of requests to it is unknown.
             var admin = cluster.client(Duration.ofSeconds(2)).admin();
             Await.until("a table can be made", Duration.ofSeconds(20), () -> isMade(admin, "second"));

@@ -1,6 +1,7 @@
 package io.aitta.multijvm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.aitta.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;

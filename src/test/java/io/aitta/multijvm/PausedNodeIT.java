@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.NodeState;
@@ -31,7 +32,7 @@ class PausedNodeIT {
             var stale = StaleReader.of(paused, cluster, table, stage.random());
             stage.say("pauses %s", paused);
             paused.pause();
-            load.goesOn();
+            load.awaitProgress();
             stale.overwriteAll();
             // A silent node is removed only when something waits for that, such as a command for its orchestrator.
             AdminGrpc.newBlockingStub(cluster.allBut(paused).get(0).channel())
@@ -47,11 +48,11 @@ class PausedNodeIT {
             // The node serves waiting requests as soon as it resumes. It must not respond with its outdated state.
             var responses = stale.readFromTheNode();
             paused.resume();
-            stage.say("%s goes on", paused);
+            stage.say("%s resumes", paused);
             responses.verifyNoneIsStale();
             cluster.awaitWhole();
             stage.say("%s is back", paused);
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
             stage.say(load.summary());
         }
@@ -72,7 +73,7 @@ class PausedNodeIT {
                 paused.resume();
                 responses.verifyNoneIsStale();
                 cluster.awaitWhole();
-                load.goesOn();
+                load.awaitProgress();
             }
             load.verify();
             stage.say(load.summary());

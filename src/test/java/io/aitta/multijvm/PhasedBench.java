@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.cli.tools.bench.Bench;
 import io.aitta.cli.tools.bench.BenchPlan;
 import io.aitta.cli.tools.bench.BenchReport;

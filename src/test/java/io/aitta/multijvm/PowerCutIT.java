@@ -22,7 +22,7 @@ class PowerCutIT {
             cluster.nodes().forEach(node -> cluster.diskOf(node).cutPower());
             stage.say("all nodes have lost power, and their control files are lost");
             cluster.start();
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
             stage.say("%s", load.summary());
         }

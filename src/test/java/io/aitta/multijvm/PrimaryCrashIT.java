@@ -24,7 +24,7 @@ class PrimaryCrashIT {
         try (var load = Load.on(aitta, "default", new Random())) {
             var primary = aitta.primaryOf("default", CONTENDED);
             primary.kill();
-            load.goesOn();
+            load.awaitProgress();
             assertThat(aitta.primaryOf("default", CONTENDED)).isNotSameAs(primary);
             load.verify();
             System.out.println(load.summary());

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import java.time.Duration;
 import java.util.List;
 

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
@@ -36,7 +37,7 @@ class RecoverIT {
     private static final int PARTITIONS = 4;
     private static final int KEYS = 64;
     private static final Duration LIMIT = Duration.ofSeconds(60);
-    private static final Duration PATIENT = Duration.ofSeconds(30);
+    private static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
 
     /**
      * The roles of the nodes in this test.
@@ -60,7 +61,7 @@ class RecoverIT {
         var cluster = stage.cluster(Cluster.Plan.of(4).withCuttableLinks().with("aitta.table.default-partitions=1"))
                 .start();
         cluster.awaitWhole();
-        var client = cluster.client(PATIENT);
+        var client = cluster.client(LONG_TIMEOUT);
         client.admin()
                 .createTable(CreateTableRequest.newBuilder()
                         .setName(TABLE)
@@ -160,7 +161,7 @@ class RecoverIT {
         var lost = List.of(cast.back, cast.gone);
         lost.forEach(node -> cluster.cut(cast.survivor, node));
         var primary = KvGrpc.newBlockingStub(cast.back.channel());
-        late.forEach(key -> primary.withDeadlineAfter(PATIENT.toSeconds(), TimeUnit.SECONDS)
+        late.forEach(key -> primary.withDeadlineAfter(LONG_TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                 .set(SetRequest.newBuilder()
                         .setTable(TABLE)
                         .setKey(key)

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -79,8 +80,8 @@ class RedisIT {
             try {
                 command.run();
                 return true;
-            } catch (RuntimeException unanswered) {
-                failure = unanswered;
+            } catch (RuntimeException noResponse) {
+                failure = noResponse;
                 return false;
             }
         }
@@ -138,10 +139,10 @@ class RedisIT {
         if (program.isPresent()) {
             workers.add(new Worker("ioredis", RedisClients.javascript(program.get(), survivor, table)));
         }
-        allGoOn();
+        awaitProgressOfAll();
 
         cluster.kill(victim);
-        allGoOn();
+        awaitProgressOfAll();
 
         stop();
         assertThat(wrong).isEmpty();
@@ -180,11 +181,11 @@ class RedisIT {
     }
 
     /** Returns when every client has completed many more rounds. */
-    private void allGoOn() {
+    private void awaitProgressOfAll() {
         for (var worker : workers) {
             int before = worker.rounds.get();
             Await.until(
-                    () -> worker.name + " goes on; its last failure: " + worker.failure + "; wrong: " + wrong,
+                    () -> worker.name + " continues; its last failure: " + worker.failure + "; wrong: " + wrong,
                     PROGRESS_LIMIT,
                     () -> worker.rounds.get() >= before + 30);
         }

@@ -1,6 +1,6 @@
 package io.aitta.multijvm;
 
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.history.History;
 import io.aitta.history.Operation;
 import java.time.Duration;
@@ -105,7 +105,7 @@ final class RedisMixClient implements Load.Client {
     private boolean set(String key, String value) {
         return record(Operation.set(key, value), () -> {
             redis.set(key, value);
-            return Answer.NOTHING;
+            return Response.NOTHING;
         });
     }
 
@@ -113,7 +113,7 @@ final class RedisMixClient implements Load.Client {
         var time = someTime();
         return record(new Operation.Put(key, value, time.toNanos()), () -> {
             redis.set(key, value, SetParams.setParams().px(time.toMillis()));
-            return Answer.NOTHING;
+            return Response.NOTHING;
         });
     }
 
@@ -125,29 +125,29 @@ final class RedisMixClient implements Load.Client {
         var expected = Optional.ofNullable(seen.get(key));
         return record(
                 new Operation.Cas(key, expected, value),
-                () -> Answer.did((expected.isPresent()
+                () -> Response.did((expected.isPresent()
                                 ? redis.sendCommand(Protocol.Command.SET, key, value, "IFEQ", expected.get())
                                 : redis.sendCommand(Protocol.Command.SET, key, value, "NX"))
                         != null));
     }
 
     private boolean append(String key, String suffix) {
-        return record(new Operation.Append(key, suffix), () -> new Answer.Length(redis.append(key, suffix)));
+        return record(new Operation.Append(key, suffix), () -> new Response.Length(redis.append(key, suffix)));
     }
 
     private boolean increment(String key, long amount) {
         return record(
-                new Operation.Increment(key, amount), () -> Answer.value(Long.toString(redis.incrBy(key, amount))));
+                new Operation.Increment(key, amount), () -> Response.value(Long.toString(redis.incrBy(key, amount))));
     }
 
     private boolean delete(String key) {
-        return record(new Operation.Delete(key), () -> Answer.did(redis.del(key) == 1));
+        return record(new Operation.Delete(key), () -> Response.did(redis.del(key) == 1));
     }
 
     private boolean expire(String key) {
         var time = someTime();
         return record(
-                new Operation.Expire(key, time.toNanos()), () -> Answer.did(redis.pexpire(key, time.toMillis()) == 1));
+                new Operation.Expire(key, time.toNanos()), () -> Response.did(redis.pexpire(key, time.toMillis()) == 1));
     }
 
     private boolean readAll(String... keys) {
@@ -158,11 +158,11 @@ final class RedisMixClient implements Load.Client {
                 transaction.get(key);
             }
             var found = transaction.exec();
-            var responses = new ArrayList<Answer>();
+            var responses = new ArrayList<Response>();
             for (int i = 0; i < keys.length; i++) {
                 responses.add(saw(keys[i], (String) found.get(i)));
             }
-            return new Answer.Steps(true, responses);
+            return new Response.Steps(true, responses);
         });
     }
 
@@ -180,25 +180,25 @@ final class RedisMixClient implements Load.Client {
             transaction.append(other, value);
             transaction.incr(number);
             var results = transaction.exec();
-            return new Answer.Steps(
+            return new Response.Steps(
                     true,
                     List.of(
-                            Answer.NOTHING,
-                            new Answer.Length((long) results.get(1)),
-                            Answer.value(results.get(2).toString())));
+                            Response.NOTHING,
+                            new Response.Length((long) results.get(1)),
+                            Response.value(results.get(2).toString())));
         });
     }
 
-    private Answer saw(String key, String value) {
+    private Response saw(String key, String value) {
         if (value == null) {
             seen.remove(key);
-            return Answer.absent();
+            return Response.absent();
         }
         seen.put(key, value);
-        return Answer.value(value);
+        return Response.value(value);
     }
 
-    private boolean record(Operation operation, Supplier<Answer> command) {
+    private boolean record(Operation operation, Supplier<Response> command) {
         int id = history.invoke(name, operation);
         try {
             history.ok(id, command.get());

@@ -23,9 +23,9 @@ class RestartIT {
             cluster.kill(moved);
             cluster.restartElsewhere(moved);
             cluster.awaitWhole();
-            load.goesOn();
+            load.awaitProgress();
             cluster.kill(cluster.allBut(moved).get(0));
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
             stage.say(load.summary());
         }

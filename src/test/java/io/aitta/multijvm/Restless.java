@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import io.aitta.Await;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.grpc.StatusRuntimeException;

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,12 +58,12 @@ class RollingRestartIT {
                 assertThat(node.log().substring(loggedBefore))
                         .contains("Node " + node.id + " has transferred all its primaries.");
                 Await.until(() -> "no primary is on " + node, LIMIT, () -> cluster.primariesOn(node) == 0);
-                load.goesOn();
+                load.awaitProgress();
                 cluster.begin(node);
                 Files.createFile(dir.resolve(node.id + ".done"));
             }
             assertThat(script.waitFor()).as(output()).isZero();
-            load.goesOn();
+            load.awaitProgress();
             stage.say("%s", load.summary());
             assertThat(load.failures()).isEmpty();
             load.verify();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.client.AittaClient;
@@ -61,7 +62,7 @@ class SecuredIT {
     void onlyNodesAndClientsWithCredentialsAreAdmitted() throws Exception {
         Prerequisites.require(Programs.find("curl").isPresent(), "curl, for the health check of the image");
         var ca = TestCa.byScript(dir.resolve("ca"), "n1=" + HOST, "n2=" + HOST);
-        var strangers = new TestCa(dir.resolve("strangers"), "s=" + HOST);
+        var untrustedCa = new TestCa(dir.resolve("untrustedCa"), "s=" + HOST);
         var tokens = writeTokens(line("ops", admin, "admin"), line("reader", reader, "read-only:default"));
         var n1 = node("n1");
         var n2 = node("n2");
@@ -85,12 +86,12 @@ class SecuredIT {
                     .isInstanceOf(AittaException.class);
             assertHttp(ca, n1);
             assertRedis(ca, n1);
-            assertHealthCheck(ca, strangers, n1);
+            assertHealthCheck(ca, untrustedCa, n1);
 
-            // The stranger trusts the nodes of the cluster, but they do not trust the stranger.
-            var stranger = node("s");
-            stranger.start(jvm(), List.of(n1.clusterAddress()), settings(strangers, "s", tokens, ca));
-            Await.until("the stranger is rejected", Cluster.READY_LIMIT, () -> isRejected(stranger));
+            // The untrusted node trusts the nodes of the cluster, but they do not trust the untrusted node.
+            var untrusted = node("s");
+            untrusted.start(jvm(), List.of(n1.clusterAddress()), settings(untrustedCa, "s", tokens, ca));
+            Await.until("the untrusted node is rejected", Cluster.READY_LIMIT, () -> isRejected(untrusted));
             assertThat(ops.admin()
                             .listNodes(ListNodesRequest.getDefaultInstance())
                             .getNodesList())
@@ -111,9 +112,9 @@ class SecuredIT {
                 .contains("rejected: who=reader from=127.0.0.1:", "PERMISSION_DENIED"));
     }
 
-    /** Whether the TLS handshake has failed because the cluster does not accept the stranger's certificate. */
-    private static boolean isRejected(NodeProcess stranger) {
-        return stranger.log().contains("certificate_unknown");
+    /** Whether the TLS handshake has failed because the cluster does not accept the untrusted node's certificate. */
+    private static boolean isRejected(NodeProcess untrusted) {
+        return untrusted.log().contains("certificate_unknown");
     }
 
     /**
@@ -164,9 +165,9 @@ class SecuredIT {
     }
 
     /** Runs the health check of the Docker image, which uses TLS if it is given a certificate authority. */
-    private static void assertHealthCheck(TestCa ca, TestCa strangers, NodeProcess node) throws Exception {
+    private static void assertHealthCheck(TestCa ca, TestCa untrustedCa, NodeProcess node) throws Exception {
         assertThat(healthCheck(ca, node)).isZero();
-        assertThat(healthCheck(strangers, node)).isEqualTo(1);
+        assertThat(healthCheck(untrustedCa, node)).isEqualTo(1);
     }
 
     private static int healthCheck(TestCa trusted, NodeProcess node) throws Exception {

@@ -185,7 +185,7 @@ class ServeIT {
                     node.clusterAddress());
             assertThat(second.err()).contains("node " + node.id + " is already running at " + node.clusterAddress());
             assertThat(second.status()).isEqualTo(3);
-            client.goesOn(1);
+            client.awaitProgress(1);
             assertThat(client.failures()).isEmpty();
         }
         assertThat(node.isAlive()).isTrue();

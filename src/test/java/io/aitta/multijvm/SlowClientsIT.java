@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.WatchRequest;
@@ -208,7 +209,7 @@ class SlowClientsIT {
     }
 
     /**
-     * Without TLS, everyone who speaks the protocol between nodes can act as a node. These strangers do not speak it, or know
+     * Without TLS, everyone who speaks the protocol between nodes can act as a node. These peers do not speak it, or know
      * only its first bytes.
      */
     @Test
@@ -244,7 +245,7 @@ class SlowClientsIT {
                     }
                 }
             }
-            serveAndStayBounded("%d connections of strangers to nodes", HALF_OPEN);
+            serveAndStayBounded("%d connections of unauthenticated peers to nodes", HALF_OPEN);
             cluster.awaitWhole();
         } finally {
             for (var socket : sockets) {
@@ -256,7 +257,7 @@ class SlowClientsIT {
     // ---- checks and connections ----------------------------------------------------------------------------------
 
     private void serveAndStayBounded(String what, Object... arguments) {
-        other.goesOn(50);
+        other.awaitProgress(50);
         var heaps = heaps();
         var growth = new ArrayList<Long>();
         for (int i = 0; i < heaps.size(); i++) {
@@ -341,7 +342,7 @@ class SlowClientsIT {
 
         @Override
         public String toString() {
-            return responses + " answers with " + items + " items, ended: " + status;
+            return responses + " responses with " + items + " items, ended: " + status;
         }
     }
 }

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.ReadConsistency;
@@ -48,7 +49,7 @@ class SplitNetworkIT {
             assertThat(watch.next().getToken()).isNotEmpty();
             stage.say("isolates %s", lonely);
             cluster.isolate(lonely);
-            load.goesOn();
+            load.awaitProgress();
             stage.say("the majority serves");
             stale.overwriteAll();
             stale.readFromTheNode().verifyNoneIsStale();
@@ -63,7 +64,7 @@ class SplitNetworkIT {
             cluster.heal();
             cluster.awaitWhole();
             stage.say("all know each other again");
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
             stage.say(load.summary());
         }
@@ -80,11 +81,11 @@ class SplitNetworkIT {
             cluster.cut(one, other);
             long until = System.nanoTime() + LONG_ENOUGH.toNanos();
             while (System.nanoTime() < until) {
-                load.goesOn();
+                load.awaitProgress();
             }
             cluster.heal();
             cluster.awaitWhole();
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
             stage.say(load.summary());
         }
@@ -98,7 +99,7 @@ class SplitNetworkIT {
             for (int i = 0; i < 5; i++) {
                 var one = cluster.node(1 + stage.random().nextInt(3));
                 cluster.allBut(one).forEach(other -> cluster.resetConnections(one, other));
-                load.goesOn();
+                load.awaitProgress();
             }
             cluster.awaitWhole();
             load.verify();

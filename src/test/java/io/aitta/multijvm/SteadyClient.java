@@ -1,5 +1,6 @@
 package io.aitta.multijvm;
 
+import io.aitta.Await;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import java.time.Duration;
@@ -37,7 +38,7 @@ final class SteadyClient implements AutoCloseable {
     static SteadyClient on(Cluster cluster, String table, Duration deadline) {
         var client = new SteadyClient(cluster, table, deadline);
         client.thread.start();
-        client.goesOn(50);
+        client.awaitProgress(50);
         client.startOver();
         return client;
     }
@@ -89,7 +90,7 @@ final class SteadyClient implements AutoCloseable {
     }
 
     /** Returns when this many more operations have succeeded. */
-    void goesOn(int operations) {
+    void awaitProgress(int operations) {
         int before = served();
         Await.until(
                 () -> "a client is served " + operations + " times; failures: " + failures(),

@@ -2,6 +2,7 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.cli.Shell;
 import java.time.Duration;
 import java.util.Random;
@@ -40,7 +41,7 @@ class StormIT {
                     heavy.begin();
                     Await.pass(Duration.ofMillis(stage.random().nextInt(500)));
                     trouble(cluster, cluster.node(1 + stage.random().nextInt(4)));
-                    load.goesOn();
+                    load.awaitProgress();
                     heavy.verify();
                 }
                 cluster.awaitWhole();
@@ -48,7 +49,7 @@ class StormIT {
                 stage.say("%s", restless.summary());
             }
             new AdminCommands(cluster).awaitSettled();
-            load.goesOn();
+            load.awaitProgress();
             load.verify();
             stage.say("%s; %d responses lost on purpose", load.summary(), servers.responsesLost());
             assertThat(servers.responsesLost()).isPositive();

@@ -1,6 +1,7 @@
 package io.aitta.multijvm;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.SetRequest;
@@ -19,7 +20,7 @@ import java.util.stream.IntStream;
  */
 final class WriteGaps implements AutoCloseable {
     private static final long INTERVAL_MILLIS = 150;
-    private static final Duration GIVE_UP = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final ByteString VALUE = ByteString.copyFrom(new byte[4_000]);
 
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
@@ -72,7 +73,7 @@ final class WriteGaps implements AutoCloseable {
     /** Waits until every partition has acknowledged a write that was sent after this call; the longest gap since the last call. */
     Duration longest() {
         long called = System.nanoTime();
-        Await.until("all partitions accept writes", GIVE_UP, () -> allSentAfter(called));
+        Await.until("all partitions accept writes", TIMEOUT, () -> allSentAfter(called));
         synchronized (this) {
             var longest = Duration.ofNanos(longestNanos);
             longestNanos = 0;

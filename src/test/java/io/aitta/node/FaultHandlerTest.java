@@ -49,7 +49,7 @@ class FaultHandlerTest {
     }
 
     @Test
-    void aRemovedNodeGoesOnVotingUntilItIsDispensable() {
+    void aRemovedNodeKeepsVotingUntilItIsDispensable() {
         var handler = unhealthy(YOUNGER, Kind.REMOVED);
         isIndispensable = true;
         run(handler, 50);

@@ -27,12 +27,12 @@ class DiskRestoredTest {
         return bench;
     }
 
-    private static long copyRequest(Bench bench) {
+    private static long snapshotRequest(Bench bench) {
         return bench.last(PeerMessage.AppendReply.class, A).orElseThrow().snapshotRequest();
     }
 
     private static PeerMessage.SnapshotOffer respond(Bench bench, long index) {
-        return new PeerMessage.SnapshotOffer(term(1), 0, Bench.LEASE_NANOS, index(index), copyRequest(bench));
+        return new PeerMessage.SnapshotOffer(term(1), 0, Bench.LEASE_NANOS, index(index), snapshotRequest(bench));
     }
 
     @Test
@@ -110,7 +110,7 @@ class DiskRestoredTest {
                 .isTrue();
     }
 
-    /** The primary was just started, and has applied nothing yet. It may need C to go on. */
+    /** The primary was just started, and has applied nothing yet. It may need C to continue. */
     @Test
     void itKnowsItsGroupAlsoIfItCrashesWhenItsStoreHasAnEmptySnapshot() {
         var bench = Bench.follower(C);

@@ -40,11 +40,11 @@ class LongSnapshotTransferTest {
     @Test
     void entriesAreKeptForASnapshotThatBeginsRightAfterAnOutdatedOne() {
         assertThat(catchesUpAfterASnapshotDuring(3 * GIB / 2)).isFalse();
-        var copied = primary.status().commitIndex();
+        var snapshotIndex = primary.status().commitIndex();
         write(GIB / 2);
         offerAgain();
         write(GIB);
-        assertThat(catchesUpFrom(copied)).isTrue();
+        assertThat(catchesUpFrom(snapshotIndex)).isTrue();
     }
 
     @Test
@@ -59,11 +59,11 @@ class LongSnapshotTransferTest {
 
     @Test
     void entriesAreKeptWhileTheReplicaIsBrieflyUnreachable() {
-        var copied = primary.status().commitIndex();
+        var snapshotIndex = primary.status().commitIndex();
         primary.tell(new Input.PeerUnreachable(C));
         write(GIB / 2);
         primary.tell(new Input.PeerReachable(C));
-        assertThat(catchesUpFrom(copied)).isTrue();
+        assertThat(catchesUpFrom(snapshotIndex)).isTrue();
     }
 
     /** The node of such a replica can be reached, but its binlog has failed. */
@@ -93,17 +93,17 @@ class LongSnapshotTransferTest {
     /** Whether the primary reads from its binlog for C, after C has installed a snapshot from before the writes. */
     private boolean catchesUpAfterASnapshotDuring(long writtenBytes) {
         offerAgain();
-        var copied = primary.status().commitIndex();
+        var snapshotIndex = primary.status().commitIndex();
         write(writtenBytes);
-        return catchesUpFrom(copied);
+        return catchesUpFrom(snapshotIndex);
     }
 
-    private boolean catchesUpFrom(LogIndex copied) {
+    private boolean catchesUpFrom(LogIndex snapshotIndex) {
         primary.effects.clear();
-        primary.acknowledge(C, copied.value());
+        primary.acknowledge(C, snapshotIndex.value());
         return primary.effects.stream()
                 .anyMatch(effect ->
-                        effect instanceof Effect.ReadLog read && read.from().equals(copied.next()));
+                        effect instanceof Effect.ReadLog read && read.from().equals(snapshotIndex.next()));
     }
 
     private void offerAgain() {

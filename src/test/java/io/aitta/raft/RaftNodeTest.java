@@ -471,7 +471,7 @@ class RaftNodeTest {
     }
 
     @Test
-    void aRecoveryGoesOnIfALostNodeIsBackAndIsNotRepeated() {
+    void aRecoveryContinuesIfALostNodeIsBackAndIsNotRepeated() {
         // The topology has dropped the other replicas, so their nodes will remove them.
         var bench = Bench.follower(C);
         bench.tell(new Input.Recover(List.of(C)));

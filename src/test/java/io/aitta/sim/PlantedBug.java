@@ -58,13 +58,13 @@ enum PlantedBug {
     }),
     SERVE_BEFORE_OWN_TERM_IS_COMMITTED(new Rules0() {
         @Override
-        protected boolean mayServe(LogIndex termStart, LogIndex commit, boolean handedOver) {
-            return !handedOver;
+        protected boolean mayServe(LogIndex termStart, LogIndex commit, boolean transferred) {
+            return !transferred;
         }
     }),
     SERVE_AFTER_TRANSFER(new Rules0() {
         @Override
-        protected boolean mayServe(LogIndex termStart, LogIndex commit, boolean handedOver) {
+        protected boolean mayServe(LogIndex termStart, LogIndex commit, boolean transferred) {
             return !termStart.isAfter(commit);
         }
     }),

@@ -1,7 +1,7 @@
 package io.aitta.sim;
 
 import io.aitta.common.NodeId;
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.raft.LogIndex;
 import java.util.Optional;
 
@@ -12,7 +12,7 @@ final class Requests {
     interface Write {
         byte[] batch();
 
-        void done(Answer response, LogIndex index);
+        void done(Response response, LogIndex index);
 
         /** The write has not been done, and never will be. */
         void rejected();

@@ -1,7 +1,7 @@
 package io.aitta.sim;
 
 import io.aitta.common.NodeId;
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.history.Operation;
 import io.aitta.raft.LogIndex;
 import java.util.List;
@@ -101,7 +101,7 @@ final class SimClient {
         }
     }
 
-    /** Completes a call, unless it was abandoned, and goes on to the next. */
+    /** Completes a call, unless it was abandoned, and starts the next. */
     private void end(int call, Runnable outcome) {
         if (waitingFor == call) {
             waitingFor = -1;
@@ -132,7 +132,7 @@ final class SimClient {
         }
 
         @Override
-        public void done(Answer response, LogIndex index) {
+        public void done(Response response, LogIndex index) {
             travel(() -> end(call, () -> {
                 world.trace("%s learns #%s %s at %s", name, call, response, index);
                 world.history.ok(call, response);
@@ -170,7 +170,7 @@ final class SimClient {
             }
             travel(() -> end(call, () -> {
                 seen = value;
-                world.history.ok(call, new Answer.Value(value));
+                world.history.ok(call, new Response.Value(value));
             }));
         }
 

@@ -35,7 +35,7 @@ final class SimReplica {
     enum Life {
         DOWN,
         RUNNING,
-        /** Frozen, while its clock goes on. */
+        /** Frozen, while its clock continues. */
         PAUSED,
         /** Stopped for good, and its disk is lost. */
         GONE
@@ -277,7 +277,7 @@ final class SimReplica {
 
     void resume() {
         if (life == Life.PAUSED) {
-            world.trace("%s goes on", id);
+            world.trace("%s resumes", id);
             life = Life.RUNNING;
             while (life == Life.RUNNING && !frozen.isEmpty()) {
                 frozen.poll().run();

@@ -1,6 +1,6 @@
 package io.aitta.sim;
 
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.history.Operation;
 import io.aitta.history.State;
 import io.aitta.raft.Command;
@@ -67,7 +67,7 @@ final class SimStore {
      *
      * @param group the membership as of this entry; the store saves it only with entries that hold no data
      */
-    Answer apply(Entry entry, Membership group, Operations operations) {
+    Response apply(Entry entry, Membership group, Operations operations) {
         SimulationFailure.unless(
                 entry.index().equals(applied.next()), "entry %s applied after %s", entry.index(), applied);
         applied = entry.index();
@@ -80,10 +80,10 @@ final class SimStore {
         }
         membership = group;
         fingerprint = fingerprint * 31 + membership.hashCode();
-        return Answer.NOTHING;
+        return Response.NOTHING;
     }
 
-    private Answer perform(Operation operation) {
+    private Response perform(Operation operation) {
         var transition = operation.on(values, Operation.When.ANY);
         values = transition.state();
         return transition.response();

@@ -3,7 +3,7 @@ package io.aitta.sim;
 import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.history.History;
 import io.aitta.history.Linearizability;
 import io.aitta.history.Operation;
@@ -185,7 +185,7 @@ final class Simulation {
         }
 
         @Override
-        public void done(Answer response, LogIndex index) {
+        public void done(Response response, LogIndex index) {
             doneAt = index;
         }
 

@@ -115,9 +115,9 @@ public final class VirtualProcess {
         return isEnded;
     }
 
-    private void execute(Runnable piece) {
+    private void execute(Runnable task) {
         if (!isEnded) {
-            work.add(piece);
+            work.add(task);
         }
     }
 
@@ -145,8 +145,8 @@ public final class VirtualProcess {
         }
 
         @Override
-        public void execute(Runnable piece) {
-            process.execute(piece);
+        public void execute(Runnable task) {
+            process.execute(task);
         }
 
         @Override

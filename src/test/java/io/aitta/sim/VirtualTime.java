@@ -48,13 +48,13 @@ public final class VirtualTime {
     public void pass(long nanos) {
         long end = nowNanos + nanos;
         while (!events.isEmpty() && events.peek().atNanos <= end) {
-            goOn();
+            resume();
         }
         nowNanos = Math.max(nowNanos, end);
     }
 
     /** Advances to the next event and runs it. @throws IllegalStateException if there is none */
-    public void goOn() {
+    public void resume() {
         var event = events.poll();
         if (event == null) {
             throw new IllegalStateException("nothing will ever happen again");

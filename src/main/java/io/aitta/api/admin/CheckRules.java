@@ -174,9 +174,9 @@ final class CheckRules {
 
     private void draining(String node) {
         Set<NodeId> up = cluster.nodes().stream()
-                .filter(one ->
-                        one.getState() == NodeState.NODE_STATE_UP || one.getState() == NodeState.NODE_STATE_DRAINING)
-                .map(one -> new NodeId(one.getId()))
+                .filter(candidate ->
+                        candidate.getState() == NodeState.NODE_STATE_UP || candidate.getState() == NodeState.NODE_STATE_DRAINING)
+                .map(candidate -> new NodeId(candidate.getId()))
                 .collect(Collectors.toSet());
         String stranded = UnmovableReplicas.on(cluster.topology(), new NodeId(node), up).stream()
                 .map(some -> "; " + some.sentence())

@@ -38,13 +38,13 @@ final class EventDescriptions {
         }
         if (event instanceof TopologyEvent.Promoted promoted) {
             return promoted.promoted().stream()
-                    .map(one ->
-                            "the replica of " + name(one.partition()) + " on node " + one.primary() + " became a voter")
+                    .map(item ->
+                            "the replica of " + name(item.partition()) + " on node " + item.primary() + " became a voter")
                     .toList();
         }
         if (event instanceof TopologyEvent.PrimariesPreferred preferred) {
             return preferred.preferences().stream()
-                    .map(one -> name(one.partition()) + " prefers node " + one.primary() + " as its primary")
+                    .map(item -> name(item.partition()) + " prefers node " + item.primary() + " as its primary")
                     .toList();
         }
         if (event instanceof TopologyEvent.RecoveriesDone done) {

@@ -47,14 +47,14 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .setUnderReplicated(table.getUnderReplicated())
                 .setTraffic(traffic(statistics.values(), name::equals))
                 .setStoreBytes(statistics.values().stream()
-                        .mapToLong(one -> one.storeBytes().getOrDefault(name, 0L))
+                        .mapToLong(ofNode -> ofNode.storeBytes().getOrDefault(name, 0L))
                         .sum());
-        var own = partitions.stream().filter(one -> one.getTable().equals(name)).toList();
+        var own = partitions.stream().filter(partition -> partition.getTable().equals(name)).toList();
         status.setWithoutPrimary((int) own.stream()
-                .filter(one -> one.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
+                .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());
         var replicas = own.stream()
-                .flatMap(one -> one.getReplicasList().stream())
+                .flatMap(partition -> partition.getReplicasList().stream())
                 .map(Replica::getState)
                 .toList();
         return status.setReplicasDown(down(replicas))
@@ -65,7 +65,7 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
     NodeStatus node(Node node, Optional<NodeReport> reported) {
         var status = NodeStatus.newBuilder().setNode(node.getId()).setState(node.getState());
         var held = partitions.stream()
-                .flatMap(one -> one.getReplicasList().stream())
+                .flatMap(partition -> partition.getReplicasList().stream())
                 .filter(replica -> replica.getNode().equals(node.getId()))
                 .toList();
         var health = held.stream().map(Replica::getState).toList();
@@ -119,9 +119,9 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
         var traffic = Traffic.newBuilder();
         long[] reads = {};
         long[] writes = {};
-        for (NodeStatistics one : statistics) {
-            double perSecond = one.windowNanos() == 0 ? 0 : 1e9 / one.windowNanos();
-            for (TableTraffic of : one.traffic()) {
+        for (NodeStatistics ofNode : statistics) {
+            double perSecond = ofNode.windowNanos() == 0 ? 0 : 1e9 / ofNode.windowNanos();
+            for (TableTraffic of : ofNode.traffic()) {
                 if (!tables.test(of.table())) {
                     continue;
                 }

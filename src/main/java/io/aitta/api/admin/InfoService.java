@@ -94,7 +94,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                 .slow(node, request.getTable(), most, limit));
         return asked.thenApply(responses -> {
             var all = new ArrayList<io.aitta.proto.v1.SlowRequest>();
-            responses.forEach((node, requests) -> requests.forEach(one -> all.add(encoded(node, one))));
+            responses.forEach((node, requests) -> requests.forEach(slow -> all.add(encoded(node, slow))));
             var response = GetSlowLogResponse.newBuilder().setThresholdMillis(millis(slowThreshold.toNanos()));
             all.stream()
                     .sorted(Comparator.comparingLong(io.aitta.proto.v1.SlowRequest::getWallTimeMillis)

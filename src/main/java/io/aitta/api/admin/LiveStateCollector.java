@@ -57,7 +57,7 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
                     .forEach(report -> primaries.merge(
                             report.partition(),
                             report,
-                            (one, other) -> one.term().isNewerThan(other.term()) ? one : other));
+                            (first, other) -> first.term().isNewerThan(other.term()) ? first : other));
         }
 
         /** The report of a node; empty if it did not respond. */

@@ -192,11 +192,11 @@ final class MigrationEncoder {
 
     /** The reason why the next step must wait; empty if the step is in progress, which the phase shows. */
     private static String obstacle(Move move, PartitionReport group) {
-        boolean goesOn = group.transferring()
+        boolean isProgressing = group.transferring()
                 || !group.settled()
                 || peer(move, Optional.of(group))
                         .filter(peer -> !peer.caughtUp())
                         .isPresent();
-        return !goesOn && MoveSteps.next(move, group) instanceof MoveSteps.Next.Wait wait ? wait.why() : "";
+        return !isProgressing && MoveSteps.next(move, group) instanceof MoveSteps.Next.Wait wait ? wait.why() : "";
     }
 }

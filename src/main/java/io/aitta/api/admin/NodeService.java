@@ -83,7 +83,7 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
     CompletionStage<DescribeNodeResponse> describeNode(DescribeNodeRequest request, Call call) {
         var now = messages.current();
         Node known = Stream.concat(now.getNodesList().stream(), removedNodes(view.current(), now).stream())
-                .filter(one -> one.getId().equals(request.getNode()))
+                .filter(candidate -> candidate.getId().equals(request.getNode()))
                 .findFirst()
                 .orElseThrow(() -> AdminValidator.noSuchNode(now, "node", request.getNode()));
         Topology topology = view.current();

@@ -114,17 +114,17 @@ record ReplicaComparison(
         return response(
                 comparison,
                 begun.stream()
-                        .map(one -> one.digest().state() == Digest.State.FAILED
-                                ? one
+                        .map(reported -> reported.digest().state() == Digest.State.FAILED
+                                ? reported
                                 : new NodeDigest(
-                                        one.node(), Digest.failed("the entry for comparison was not written: " + why)))
+                                        reported.node(), Digest.failed("the entry for comparison was not written: " + why)))
                         .toList());
     }
 
     private static CompareReplicasResponse response(String comparison, List<NodeDigest> digests) {
         var message = CompareReplicasResponse.newBuilder().setComparison(comparison);
         Optional<Digest> common = common(digests);
-        digests.forEach(one -> message.addReplicas(replica(one, common)));
+        digests.forEach(reported -> message.addReplicas(replica(reported, common)));
         common.ifPresent(digest -> message.setLogIndex(digest.index()));
         return message.setResult(overall(message.getReplicasList())).build();
     }
@@ -206,10 +206,10 @@ record ReplicaComparison(
     private static void differs(
             List<String> differing,
             String what,
-            Digest one,
+            Digest first,
             Digest other,
             Function<ContentDigest.Content, String> part) {
-        if (!part.apply(one.content()).equals(part.apply(other.content()))) {
+        if (!part.apply(first.content()).equals(part.apply(other.content()))) {
             differing.add(what);
         }
     }

@@ -424,16 +424,16 @@ record ReplicaService(
      */
     private static Optional<NodeId> bestSurvivor(PartitionInfo partition, LiveStateCollector.Reports reports) {
         Comparator<Map.Entry<ReplicaInfo, ReplicaReport>> byLog =
-                Comparator.comparingLong(one -> one.getValue().lastTerm());
+                Comparator.comparingLong(survivor -> survivor.getValue().lastTerm());
         return partition.replicas().stream()
                 .flatMap(replica -> reports
                         .replica(partition.id(), replica.node())
                         .filter(ReplicaService::hasData)
                         .map(report -> Map.entry(replica, report))
                         .stream())
-                .max(byLog.thenComparingLong(one -> one.getValue().lastIndex())
-                        .thenComparing(one -> one.getKey().role() == ReplicaInfo.Role.VOTER)
-                        .thenComparingLong(one -> one.getValue().term()))
-                .map(one -> one.getKey().node());
+                .max(byLog.thenComparingLong(survivor -> survivor.getValue().lastIndex())
+                        .thenComparing(survivor -> survivor.getKey().role() == ReplicaInfo.Role.VOTER)
+                        .thenComparingLong(survivor -> survivor.getValue().term()))
+                .map(survivor -> survivor.getKey().node());
     }
 }

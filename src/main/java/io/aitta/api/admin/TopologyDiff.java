@@ -72,17 +72,17 @@ public final class TopologyDiff {
         }
     }
 
-    private static int compare(Partition one, Partition other) {
-        if (one == other) {
+    private static int compare(Partition first, Partition other) {
+        if (first == other) {
             return 0;
         }
-        int byTable = one.getTable().compareTo(other.getTable());
-        return byTable != 0 ? byTable : Integer.compareUnsigned(one.getPartition(), other.getPartition());
+        int byTable = first.getTable().compareTo(other.getTable());
+        return byTable != 0 ? byTable : Integer.compareUnsigned(first.getPartition(), other.getPartition());
     }
 
     private static <T> Map<String, T> by(List<T> all, Function<T, String> name) {
         var byName = new HashMap<String, T>();
-        all.forEach(one -> byName.put(name.apply(one), one));
+        all.forEach(item -> byName.put(name.apply(item), item));
         return byName;
     }
 }

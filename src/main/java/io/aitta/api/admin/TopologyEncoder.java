@@ -74,9 +74,9 @@ final class TopologyEncoder {
         Map<PartitionId, Move> moves = topology.moves().byPartition();
         var encoded = new HashMap<String, EncodedTable>();
         for (TableInfo table : topology.tables()) {
-            var one = encode(table, topology.partitionsOf(table.name()), moves, tables.get(table.name()));
-            encoded.put(table.name(), one);
-            message.addTables(one.message()).addAllPartitions(one.partitions());
+            var encodedTable = encode(table, topology.partitionsOf(table.name()), moves, tables.get(table.name()));
+            encoded.put(table.name(), encodedTable);
+            message.addTables(encodedTable.message()).addAllPartitions(encodedTable.partitions());
         }
         tables = encoded;
         return message.build();

@@ -72,13 +72,13 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
             setHandler(in, new AbstractInHandler() {
                 @Override
                 public void onPush() {
-                    var piece = grab(in);
+                    var chunk = grab(in);
                     if (dropping) {
-                        consumed.accept(piece.size());
+                        consumed.accept(chunk.size());
                         pull(in);
                         return;
                     }
-                    collected = collected.isEmpty() ? piece : collected.concat(piece);
+                    collected = collected.isEmpty() ? chunk : collected.concat(chunk);
                     next();
                 }
 

@@ -43,7 +43,7 @@ final class FrameValidator {
     private static final long NANOS_PER_CONTROL_FRAME = TimeUnit.SECONDS.toNanos(1) / CONTROL_FRAMES_PER_SECOND;
     private static final int PRIORITY_BYTES = 5;
     /** Smaller fragments of an incomplete frame are joined, because each one costs about 50 bytes of heap. */
-    private static final int SMALL_PIECE_BYTES = 256;
+    private static final int SMALL_CHUNK_BYTES = 256;
 
     private final LongSupplier nanoClock;
     private final HeaderBlockValidator headers = new HeaderBlockValidator();
@@ -104,7 +104,7 @@ final class FrameValidator {
         }
         ByteString released = input.take(valid);
         // A slice would keep the whole network buffer alive.
-        input = valid > 0 || bytes.size() < SMALL_PIECE_BYTES
+        input = valid > 0 || bytes.size() < SMALL_CHUNK_BYTES
                 ? input.drop(valid).compact()
                 : input;
         return released;

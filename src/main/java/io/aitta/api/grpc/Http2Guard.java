@@ -38,7 +38,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
 
     private static final int CHUNK_OVERHEAD_BYTES = 48;
 
-    /** With this, a client rejects a call with too much metadata itself, and its other calls go on. */
+    /** With this, a client rejects a call with too much metadata itself, and its other calls continue. */
     private static final ByteString HEADER_LIMIT =
             Http2Frames.settings(Http2Frames.MAX_HEADER_LIST_SIZE, HeaderBlockValidator.MAX_LIST_BYTES);
 

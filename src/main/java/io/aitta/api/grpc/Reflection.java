@@ -71,7 +71,7 @@ final class Reflection {
         HttpRequest bounded = (HttpRequest) request.removeHeader("grpc-encoding")
                 .removeHeader("grpc-accept-encoding")
                 .transformEntityDataBytes(
-                        Flow.of(ByteString.class).limitWeighted(MAX_BYTES, piece -> (long) piece.size()));
+                        Flow.of(ByteString.class).limitWeighted(MAX_BYTES, chunk -> (long) chunk.size()));
         return handler.apply(bounded);
     }
 }

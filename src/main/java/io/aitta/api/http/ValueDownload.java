@@ -24,7 +24,7 @@ import scala.jdk.javaapi.DurationConverters;
  * chunk.
  */
 final class ValueDownload {
-    private static final int PIECE_BYTES = 16 << 10;
+    private static final int CHUNK_BYTES = 16 << 10;
     /** Pekko HTTP never starts the body if the connection is lost before. */
     private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
@@ -46,7 +46,7 @@ final class ValueDownload {
             HttpRequest request, HttpResponse response, Account account, Materializer materializer) {
         if (request.method().equals(HttpMethods.HEAD)
                 || !(response.entity() instanceof HttpEntity.Strict body)
-                || body.getData().size() <= PIECE_BYTES) {
+                || body.getData().size() <= CHUNK_BYTES) {
             account.close();
             return response;
         }
@@ -55,15 +55,15 @@ final class ValueDownload {
         account.evicted().thenRun(() -> download.end(account));
         Cancellable timeout =
                 materializer.scheduleOnce(DurationConverters.toScala(START_TIMEOUT), () -> download.end(account));
-        Source<ByteString, NotUsed> pieces = Source.unfold(0, download::pieceAt).watchTermination((unused, done) -> {
+        Source<ByteString, NotUsed> chunks = Source.unfold(0, download::chunkAt).watchTermination((unused, done) -> {
             timeout.cancel();
             done.whenComplete((sent, failure) -> download.end(account));
             return unused;
         });
-        return response.withEntity(HttpEntities.create(body.getContentType(), download.length, pieces));
+        return response.withEntity(HttpEntities.create(body.getContentType(), download.length, chunks));
     }
 
-    private Optional<Pair<Integer, ByteString>> pieceAt(int offset) {
+    private Optional<Pair<Integer, ByteString>> chunkAt(int offset) {
         ByteString whole = value;
         if (offset >= length) {
             return Optional.empty();
@@ -72,8 +72,8 @@ final class ValueDownload {
             throw new StreamTcpException("the download was aborted for lack of memory");
         }
         // A copy, because a slice would keep the whole value in the buffers of the connection.
-        ByteString piece = whole.slice(offset, offset + PIECE_BYTES).compact();
-        return Optional.of(Pair.create(offset + PIECE_BYTES, piece));
+        ByteString chunk = whole.slice(offset, offset + CHUNK_BYTES).compact();
+        return Optional.of(Pair.create(offset + CHUNK_BYTES, chunk));
     }
 
     private void end(Account account) {

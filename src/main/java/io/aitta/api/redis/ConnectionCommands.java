@@ -187,8 +187,8 @@ final class ConnectionCommands {
     }
 
     private static String printable(Request request, int position, String otherwise) {
-        for (byte one : request.raw(position)) {
-            if (one < '!' || one > '~') {
+        for (byte character : request.raw(position)) {
+            if (character < '!' || character > '~') {
                 throw new RedisException(otherwise);
             }
         }

@@ -88,7 +88,7 @@ final class InlineWords {
         return Character.digit(digit, 16);
     }
 
-    private static boolean isBlank(byte one) {
-        return one == ' ' || one >= '\t' && one <= '\r' || one == 0;
+    private static boolean isBlank(byte character) {
+        return character == ' ' || character >= '\t' && character <= '\r' || character == 0;
     }
 }

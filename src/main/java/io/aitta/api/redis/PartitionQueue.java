@@ -60,7 +60,7 @@ final class PartitionQueue {
         if (group.size() < MAX_READS) {
             return true;
         }
-        // The last command may go on, but not with more than this number of its own reads.
+        // The last command may continue, but not with more than this number of its own reads.
         return group.get(group.size() - 1).run == next.run && group.get(group.size() - MAX_READS).run != next.run;
     }
 

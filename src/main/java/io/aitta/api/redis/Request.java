@@ -19,7 +19,7 @@ import java.util.stream.IntStream;
 
 /** One command with its arguments, of which the first is the command's name. Methods throw {@link RedisException}. */
 final class Request {
-    /** The maximum size of an atomic operation in bytes. It leaves room for the rest of a log entry. */
+    /** The maximum size of an atomic operation in bytes. It leaves space for the rest of a log entry. */
     private static final int MAX_AT_ONCE = SizeLimits.BATCH - 1024;
 
     final Command command;

@@ -110,11 +110,11 @@ final class TransactionCommands {
             commands.forEach(command -> parts.add(part(command)));
         }
 
-        private void isIn(PartitionId one) {
-            if (partition != null && !partition.equals(one)) {
+        private void isIn(PartitionId keyPartition) {
+            if (partition != null && !partition.equals(keyPartition)) {
                 throw Request.crossSlot();
             }
-            partition = one;
+            partition = keyPartition;
         }
 
         private Plan part(Request command) {

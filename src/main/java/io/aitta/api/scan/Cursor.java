@@ -31,7 +31,7 @@ record Cursor(int partition, ByteString after, String snapshot) {
         var bytes = ByteBuffer.allocate(length)
                 .put(VERSION)
                 .putInt(0)
-                .putInt(table.clusterMark())
+                .putInt(table.clusterHash())
                 .putLong(table.tableEpoch())
                 .putInt(part.checksum())
                 .putInt(partition)
@@ -57,7 +57,7 @@ record Cursor(int partition, ByteString after, String snapshot) {
         }
         bytes.position(BODY_AT);
         try {
-            if (bytes.getInt() != table.clusterMark()) {
+            if (bytes.getInt() != table.clusterHash()) {
                 throw bad("it belongs to another cluster");
             }
             if (bytes.getLong() != table.tableEpoch()) {

@@ -255,7 +255,7 @@ final class PartitionReader {
     private void checkSnapshot(long atIndex) {
         if (atIndex != position.getIndex()) {
             throw new IllegalStateException(
-                    "a reading of " + partition + " as of log index " + position.getIndex() + " went on at " + atIndex);
+                    "a reading of " + partition + " as of log index " + position.getIndex() + " continued at " + atIndex);
         }
     }
 

@@ -33,7 +33,7 @@ record WatchToken(TableRoutes table, SortedMap<Integer, Long> indexes) {
         var body = new ByteArrayOutputStream();
         var out = CodedOutputStream.newInstance(body);
         try {
-            out.writeFixed32NoTag(table.clusterMark());
+            out.writeFixed32NoTag(table.clusterHash());
             out.writeUInt64NoTag(table.tableEpoch());
             out.writeUInt32NoTag(table.partitions());
             out.writeUInt32NoTag(indexes.size());
@@ -66,7 +66,7 @@ record WatchToken(TableRoutes table, SortedMap<Integer, Long> indexes) {
         }
         try {
             var in = body.newCodedInput();
-            if (in.readFixed32() != table.clusterMark()) {
+            if (in.readFixed32() != table.clusterHash()) {
                 throw bad("it belongs to another cluster");
             }
             long tableEpoch = in.readUInt64();

@@ -179,9 +179,9 @@ public final class Transport implements AutoCloseable {
     private StreamConnection streamConnectionTo(Endpoint node) {
         synchronized (streamConnections) {
             var ofNode = streamConnections.computeIfAbsent(node, any -> new ArrayList<>());
-            ofNode.removeIf(one -> one.channel().isShutdown());
+            ofNode.removeIf(candidate -> candidate.channel().isShutdown());
             StreamConnection connection =
-                    ofNode.stream().filter(one -> !one.isFull()).findFirst().orElse(null);
+                    ofNode.stream().filter(candidate -> !candidate.isFull()).findFirst().orElse(null);
             if (connection == null) {
                 connection = StreamConnection.monitor(channelTo(node).build(), timer);
                 ofNode.add(connection);

@@ -6,7 +6,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A piece of work of one thread, during which it wakes no other thread. A thread that is woken for the first result
+ * A unit of work of one thread, during which it wakes no other thread. A thread that is woken for the first result
  * takes the CPU, handles this one result, and sleeps again. If it is woken at the end of the round, it finds all
  * results together: one write to the disk, one message to each node, one response to each client.
  *

@@ -255,7 +255,7 @@ public final class HealthMonitor implements ClusterHealth {
         if (node.equals(self)) {
             fault = disks.fault()
                     .get()
-                    .or(() -> networkFault.filter(one -> one.kind() == Fault.Kind.REMOVED))
+                    .or(() -> networkFault.filter(current -> current.kind() == Fault.Kind.REMOVED))
                     .or(() -> reported)
                     .or(() -> networkFault)
                     .or(() -> evidence.slowDisk(
@@ -263,7 +263,7 @@ public final class HealthMonitor implements ClusterHealth {
         } else {
             fault = evidence.peer(node).map(peer -> peer.heartbeat().fault()).orElse(networkFault);
         }
-        boolean hangs = fault.filter(one -> one.kind() == Fault.Kind.DISK_HUNG).isPresent();
+        boolean hangs = fault.filter(current -> current.kind() == Fault.Kind.DISK_HUNG).isPresent();
         return new Verdict(
                 evidence.stateOf(node),
                 (node.equals(self) || evidence.isRunning(node)) && !hangs,
@@ -279,7 +279,7 @@ public final class HealthMonitor implements ClusterHealth {
     private void reconnectWhereStuck(Evidence before, Evidence after, long now) {
         reconnectAt.keySet().retainAll(after.nodes());
         for (var node : after.nodes()) {
-            var member = after.member(node).filter(one -> one.joined() && one.state() != NodeState.DOWN);
+            var member = after.member(node).filter(peer -> peer.joined() && peer.state() != NodeState.DOWN);
             if (member.isEmpty()) {
                 reconnectAt.remove(node);
             } else if (after.isRunning(node)) {

@@ -87,7 +87,7 @@ public final class ReplicaMetrics {
     }
 
     /** Counts a snapshot that a replica of this node has installed. */
-    public void copied() {
+    public void snapshotInstalled() {
         snapshotsInstalled.increment();
     }
 

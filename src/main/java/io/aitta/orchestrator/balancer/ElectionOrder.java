@@ -8,7 +8,7 @@ import java.util.List;
  * Sorts the nodes of each partition by election preference. Nodes are identified by their position.
  *
  * <p>First it chooses the preferred primaries. Each partition takes the node that needs a primary most. Then primaries
- * are passed on along chains of partitions (node a gives one to b, b another one to c) while this improves the balance.
+ * are shifted along chains of partitions (node a gives one to b, b another one to c) while this improves the balance.
  * Balanced means that each node has its share by weight, rounded up or down. The primaries that a node has of other
  * tables decide who is rounded up. Then it sorts the other nodes so that, when a node is lost, its partitions are taken
  * over by many nodes.
@@ -67,7 +67,7 @@ final class ElectionOrder {
                 putBestFirst(places[partition]);
             }
         }
-        passOn();
+        shiftPrimaries();
     }
 
     private void putBestFirst(int[] place) {
@@ -81,13 +81,13 @@ final class ElectionOrder {
         swap(place, 0, best);
     }
 
-    private void passOn() {
-        boolean passedOn = true;
-        while (passedOn) {
-            passedOn = false;
+    private void shiftPrimaries() {
+        boolean shifted = true;
+        while (shifted) {
+            shifted = false;
             for (int node = 0; node < counts.length; node++) {
-                while (passOnFrom(node)) {
-                    passedOn = true;
+                while (shiftFrom(node)) {
+                    shifted = true;
                 }
             }
         }
@@ -112,7 +112,7 @@ final class ElectionOrder {
      *
      * @return false if no move would improve the balance
      */
-    private boolean passOnFrom(int giver) {
+    private boolean shiftFrom(int giver) {
         if (counts[giver] == 0) {
             return false;
         }

@@ -6,7 +6,7 @@ import java.util.Arrays;
  * Balances the replicas of a table with the fewest moves, as a minimum-cost flow.
  *
  * <p>Each partition sends one unit for each of its replicas into zones, within the limits for that zone. A zone passes
- * each unit to a different node, at cost 0 if the node holds the partition already, else at cost 1. A node passes on
+ * each unit to a different node, at cost 0 if the node holds the partition already, else at cost 1. A node sheds
  * its share, rounded up or down. A flow within all these limits is a balanced placement, and its cost is the number of
  * new replicas. The flow also decides which nodes are rounded up. The shares are such a flow in fractions, and all
  * limits are whole numbers, so an integral flow exists.

@@ -53,14 +53,14 @@ public final class Bootstrap {
             int metaReplicas,
             boolean waitedLongEnough) {
         var heard = new HashSet<NodeId>();
-        introductions.forEach(one -> heard.add(one.node().id()));
+        introductions.forEach(introduction -> heard.add(introduction.node().id()));
         boolean allHeard = heard.containsAll(present);
         Optional<KnownCluster> remembered = mostRemembered(introductions, present.size(), allHeard || waitedLongEnough);
         if (remembered.isPresent()) {
             return new Verdict.Join(remembered.get());
         }
         boolean noneRemembers =
-                introductions.stream().allMatch(one -> one.known().isEmpty());
+                introductions.stream().allMatch(introduction -> introduction.known().isEmpty());
         List<NodeInfo> initialVoters = introductions.stream()
                 .map(Introduction::node)
                 .filter(node -> present.contains(node.id()))
@@ -85,7 +85,7 @@ public final class Bootstrap {
     private static Optional<KnownCluster> mostRemembered(
             Collection<Introduction> introductions, int present, boolean done) {
         List<KnownCluster> known =
-                introductions.stream().flatMap(one -> one.known().stream()).toList();
+                introductions.stream().flatMap(introduction -> introduction.known().stream()).toList();
         Map<String, Long> votes =
                 known.stream().collect(Collectors.groupingBy(KnownCluster::clusterId, Collectors.counting()));
         // If several clusters are remembered by equally many nodes, the first one counts.

@@ -117,10 +117,10 @@ final class MembershipAudit {
 
     private boolean isRight(PartitionInfo partition, PartitionReport report, ReconcileContext now) {
         Membership members = report.membership();
-        Optional<NodeId> stranger =
+        Optional<NodeId> unlisted =
                 members.all().stream().filter(node -> !partition.isHeldBy(node)).findFirst();
-        if (stranger.isPresent()) {
-            expel(stranger.get(), partition, report, now);
+        if (unlisted.isPresent()) {
+            expel(unlisted.get(), partition, report, now);
             return false;
         }
         Optional<ReplicaInfo> absent = partition.replicas().stream()
@@ -134,9 +134,9 @@ final class MembershipAudit {
     }
 
     /** Removes a member of the group that has no replica in the topology. */
-    private static void expel(NodeId stranger, PartitionInfo partition, PartitionReport report, ReconcileContext now) {
-        if (!stranger.equals(report.primary())) {
-            if (MoveSteps.remove(stranger, report) instanceof MoveSteps.Next.Tell tell) {
+    private static void expel(NodeId unlisted, PartitionInfo partition, PartitionReport report, ReconcileContext now) {
+        if (!unlisted.equals(report.primary())) {
+            if (MoveSteps.remove(unlisted, report) instanceof MoveSteps.Next.Tell tell) {
                 now.submit(tell.command());
             }
             return;

@@ -84,8 +84,8 @@ final class MoveDriver {
                 (id, last) -> last != null && last.move.equals(move)
                         ? last
                         : new Seen(move, now.topology().epoch()));
-        PartitionReport told = now.report(move.partition());
-        PartitionReport report = told == null || present.epoch.isNewerThan(told.epoch()) ? null : told;
+        PartitionReport latest = now.report(move.partition());
+        PartitionReport report = latest == null || present.epoch.isNewerThan(latest.epoch()) ? null : latest;
         String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
         if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
             cancelReasons.put(move.id(), reasonToCancel);

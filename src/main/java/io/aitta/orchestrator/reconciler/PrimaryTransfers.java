@@ -58,10 +58,10 @@ final class PrimaryTransfers {
         paused.keySet().removeIf(partition -> !wanted.containsKey(partition));
         abortStale(wanted, now.nowNanos());
         begin(wanted, now.nowNanos());
-        inProgress.forEach((partition, one) -> {
+        inProgress.forEach((partition, attempt) -> {
             PartitionReport report = now.report(partition);
-            if (report != null && isReady(report, one.target, now.times())) {
-                now.submit(new ReplicaCommand.Transfer(partition, report.primary(), report.term(), one.target));
+            if (report != null && isReady(report, attempt.target, now.times())) {
+                now.submit(new ReplicaCommand.Transfer(partition, report.primary(), report.term(), attempt.target));
             }
         });
     }
@@ -82,14 +82,14 @@ final class PrimaryTransfers {
 
     private void abortStale(Map<PartitionId, Wanted> wanted, long now) {
         inProgress.entrySet().removeIf(entry -> {
-            Attempt one = entry.getValue();
-            boolean isOther = !one.target.equals(wanted.get(entry.getKey()).target);
-            boolean hasFailed = now - one.sinceNanos >= TRY_NANOS;
+            Attempt attempt = entry.getValue();
+            boolean isOther = !attempt.target.equals(wanted.get(entry.getKey()).target);
+            boolean hasFailed = now - attempt.sinceNanos >= TRY_NANOS;
             if (hasFailed && !isOther) {
                 Pause last = paused.get(entry.getKey());
-                int failures = last != null && last.target.equals(one.target) ? last.failures + 1 : 1;
+                int failures = last != null && last.target.equals(attempt.target) ? last.failures + 1 : 1;
                 long pause = BACKOFF_NANOS.delay(failures - 1);
-                paused.put(entry.getKey(), new Pause(one.target, failures, now + pause));
+                paused.put(entry.getKey(), new Pause(attempt.target, failures, now + pause));
             }
             return isOther || hasFailed;
         });
@@ -97,19 +97,19 @@ final class PrimaryTransfers {
 
     private void begin(Map<PartitionId, Wanted> wanted, long now) {
         var ready = new ArrayList<Wanted>();
-        for (Wanted one : wanted.values()) {
-            Pause pause = paused.get(one.partition.id());
-            boolean isPaused = pause != null && pause.target.equals(one.target) && now < pause.untilNanos;
+        for (Wanted candidate : wanted.values()) {
+            Pause pause = paused.get(candidate.partition.id());
+            boolean isPaused = pause != null && pause.target.equals(candidate.target) && now < pause.untilNanos;
             if (isPaused) {
                 nextAt = Math.min(nextAt, pause.untilNanos);
-            } else if (!inProgress.containsKey(one.partition.id())) {
-                ready.add(one);
+            } else if (!inProgress.containsKey(candidate.partition.id())) {
+                ready.add(candidate);
             }
         }
         ready.sort((a, b) -> Boolean.compare(b.isUrgent, a.isUrgent));
         int capacity = Math.max(0, settings.maxTransfers() - inProgress.size());
-        for (Wanted one : ready.subList(0, Math.min(capacity, ready.size()))) {
-            inProgress.put(one.partition.id(), new Attempt(one.target, now));
+        for (Wanted candidate : ready.subList(0, Math.min(capacity, ready.size()))) {
+            inProgress.put(candidate.partition.id(), new Attempt(candidate.target, now));
         }
     }
 
@@ -120,7 +120,7 @@ final class PrimaryTransfers {
             Optional<NodeId> primary = partition.primary().map(Primary::node).filter(now.times()::isUp);
             if (primary.isPresent() && !partition.recovering()) {
                 Move move = moves.get(partition.id());
-                target(partition, primary.get(), move, now).ifPresent(one -> all.put(partition.id(), one));
+                target(partition, primary.get(), move, now).ifPresent(candidate -> all.put(partition.id(), candidate));
             }
         }
         return all;

@@ -63,7 +63,7 @@ final class ActiveOrchestrator extends Phase {
 
         record Reconcile(List<TopologyCommand> commands) implements Work {}
 
-        record Asked(Waiting waiting) implements Work {}
+        record Admin(Waiting waiting) implements Work {}
     }
 
     ActiveOrchestrator(SharedState shared, Topology loaded, RecentRequests recent) {
@@ -95,7 +95,7 @@ final class ActiveOrchestrator extends Phase {
         on(builder, OrchestratorMessage.ReconcileNow.class, now -> reconciler.onDue());
         on(builder, OrchestratorMessage.Reconciled.class, reconciler::onReconciled);
         on(builder, OrchestratorMessage.Performed.class, done -> reconciler.onPerformed(done.node(), done.declined()));
-        on(builder, OrchestratorMessage.Reported.class, told -> reconciler.onReported(told.node(), told.reports()));
+        on(builder, OrchestratorMessage.Reported.class, reported -> reconciler.onReported(reported.node(), reported.reports()));
         return builder.onSignal(PostStop.class, signal -> closed()).onSignal(PreRestart.class, signal -> closed());
     }
 
@@ -129,14 +129,14 @@ final class ActiveOrchestrator extends Phase {
     @Override
     Behavior<OrchestratorMessage> onTick() {
         long now = System.nanoTime();
-        if (work instanceof Work.Asked asked && !hasResponded && asked.waiting().isLate(now)) {
+        if (work instanceof Work.Admin admin && !hasResponded && admin.waiting().isLate(now)) {
             hasResponded = true;
             var rejected = writer.abort();
             if (rejected == null) {
-                asked.waiting().respond(new OrchestratorReply.Unknown(writer.obstacle()));
+                admin.waiting().respond(new OrchestratorReply.Unknown(writer.obstacle()));
             } else {
                 work = null;
-                reject(asked.waiting(), new OrchestratorReply.Rejected(rejected.reason(), rejected.message()));
+                reject(admin.waiting(), new OrchestratorReply.Rejected(rejected.reason(), rejected.message()));
             }
         }
         return next();
@@ -156,9 +156,9 @@ final class ActiveOrchestrator extends Phase {
     }
 
     private void onChange(Change change) {
-        boolean isInProgress = work instanceof Work.Asked asked
+        boolean isInProgress = work instanceof Work.Admin admin
                 && !hasResponded
-                && asked.waiting().requestId().equals(change.asking().requestId());
+                && admin.waiting().requestId().equals(change.request().requestId());
         if (!isInProgress) {
             shared.queue.offer(change, System.nanoTime());
         }
@@ -217,14 +217,14 @@ final class ActiveOrchestrator extends Phase {
         while (waiting != null && former.delays(waiting, topology)) {
             waiting = shared.queue.poll();
         }
-        return waiting == null ? null : new Work.Asked(waiting);
+        return waiting == null ? null : new Work.Admin(waiting);
     }
 
     private void begin(Work begun) {
-        if (begun instanceof Work.Asked asked) {
-            var previousResponse = recent.responseTo(asked.waiting().requestId());
+        if (begun instanceof Work.Admin admin) {
+            var previousResponse = recent.responseTo(admin.waiting().requestId());
             if (previousResponse.isPresent()) {
-                asked.waiting().respond(previousResponse.get());
+                admin.waiting().respond(previousResponse.get());
                 return;
             }
         }
@@ -237,8 +237,8 @@ final class ActiveOrchestrator extends Phase {
                 return;
             }
             Topology after = TopologyState.evolve(topology, accepted.events());
-            String changeId = begun instanceof Work.Asked asked
-                    ? RecentRequests.changeId(asked.waiting().requestId())
+            String changeId = begun instanceof Work.Admin admin
+                    ? RecentRequests.changeId(admin.waiting().requestId())
                     : RecentRequests.changeId();
             work = begun;
             hasResponded = false;
@@ -263,7 +263,7 @@ final class ActiveOrchestrator extends Phase {
             return new TopologyCommand.ReportPrimaries(report.reports());
         }
         return new TopologyCommand.ByAdmin(
-                ((Work.Asked) begun).waiting().change().command(),
+                ((Work.Admin) begun).waiting().change().command(),
                 shared.health.up(),
                 shared.settings.tableDefaults(),
                 System.currentTimeMillis());
@@ -329,16 +329,16 @@ final class ActiveOrchestrator extends Phase {
             register.hello().replyTo().tell(new RegistrarMessage.Welcome(KnownCluster.of(topology)));
         } else if (done instanceof Work.Reconcile) {
             reconciler.written(changed);
-        } else if (done instanceof Work.Asked asked) {
-            respond(asked.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
+        } else if (done instanceof Work.Admin admin) {
+            respond(admin.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
         }
     }
 
     private void reject(Work rejected, Rejection rejection) {
         if (rejected instanceof Work.Register register) {
             SharedState.reject(register.hello(), rejection.reason(), rejection.message());
-        } else if (rejected instanceof Work.Asked asked) {
-            reject(asked.waiting(), OrchestratorReply.Rejected.of(rejection));
+        } else if (rejected instanceof Work.Admin admin) {
+            reject(admin.waiting(), OrchestratorReply.Rejected.of(rejection));
         }
     }
 
@@ -347,7 +347,7 @@ final class ActiveOrchestrator extends Phase {
      * that the outcome is unknown: an earlier orchestrator may still write the change.
      */
     private void reject(Waiting waiting, OrchestratorReply.Rejected rejected) {
-        boolean mayHaveHappened = !hasWritten && waiting.change().asking().again();
+        boolean mayHaveHappened = !hasWritten && waiting.change().request().again();
         respond(waiting, rejected.unless(mayHaveHappened));
     }
 

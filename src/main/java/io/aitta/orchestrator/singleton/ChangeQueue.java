@@ -15,11 +15,11 @@ final class ChangeQueue {
         }
 
         void respond(OrchestratorReply reply) {
-            change.asking().replyTo().tell(reply);
+            change.request().replyTo().tell(reply);
         }
 
         String requestId() {
-            return change.asking().requestId();
+            return change.request().requestId();
         }
     }
 
@@ -34,15 +34,15 @@ final class ChangeQueue {
 
     /** Adds a request. If it waits already, it keeps its place. */
     void offer(Change change, long nowNanos) {
-        var asking = change.asking();
-        if (waiting.stream().anyMatch(one -> one.requestId().equals(asking.requestId()))) {
+        var request = change.request();
+        if (waiting.stream().anyMatch(queued -> queued.requestId().equals(request.requestId()))) {
             return;
         }
         if (waiting.size() >= capacity) {
             reject(change, ErrorReason.OVERLOADED, capacity + " changes of the topology wait already; try again later");
             return;
         }
-        waiting.add(new Waiting(change, responseDeadline(asking.millisLeft(), nowNanos)));
+        waiting.add(new Waiting(change, responseDeadline(request.millisLeft(), nowNanos)));
     }
 
     /** The time to respond to a request, a little before its deadline, so that the response arrives in time. */
@@ -54,7 +54,7 @@ final class ChangeQueue {
     /** Rejects a change that was never started here. If an earlier orchestrator got it too, the outcome is unknown. */
     private static void reject(Change change, ErrorReason reason, String message) {
         var rejected = new OrchestratorReply.Rejected(reason, message);
-        change.asking().replyTo().tell(rejected.unless(change.asking().again()));
+        change.request().replyTo().tell(rejected.unless(change.request().again()));
     }
 
     /** The next request; null if none waits. */
@@ -69,8 +69,8 @@ final class ChangeQueue {
 
     /** Rejects the requests whose deadline is near. They have not begun, so nothing has happened. */
     void rejectLate(long nowNanos, String why) {
-        waiting.stream().filter(one -> one.isLate(nowNanos)).forEach(one -> rejectLate(one.change(), why));
-        waiting.removeIf(one -> one.isLate(nowNanos));
+        waiting.stream().filter(queued -> queued.isLate(nowNanos)).forEach(queued -> rejectLate(queued.change(), why));
+        waiting.removeIf(queued -> queued.isLate(nowNanos));
     }
 
     /** Rejects a request that has not begun. */

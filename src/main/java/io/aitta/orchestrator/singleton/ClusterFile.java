@@ -49,7 +49,7 @@ public final class ClusterFile {
      * @throws UncheckedIOException if it cannot be read
      * @throws IllegalStateException if the stored data is corrupt. The node must not continue as if it were new
      */
-    public synchronized Optional<KnownCluster> known() {
+    public synchronized Optional<KnownCluster> knownCluster() {
         return read(clusterFile).map(bytes -> {
             try {
                 return decode(ClusterRecord.parseFrom(bytes));
@@ -65,7 +65,7 @@ public final class ClusterFile {
      * @throws IllegalStateException if another cluster is stored already
      */
     public synchronized void remember(KnownCluster cluster) {
-        known().filter(old -> !old.clusterId().equals(cluster.clusterId())).ifPresent(old -> {
+        knownCluster().filter(old -> !old.clusterId().equals(cluster.clusterId())).ifPresent(old -> {
             throw new IllegalStateException(clusterFile + " says that this node belongs to cluster " + old.clusterId()
                     + ", it cannot be moved to cluster " + cluster.clusterId());
         });
@@ -86,7 +86,7 @@ public final class ClusterFile {
         replace(topologyFile, TopologyCodec.encode(topology));
     }
 
-    /** See {@link RememberedAddresses}. Fails like {@link #known}. */
+    /** See {@link RememberedAddresses}. Fails like {@link #knownCluster}. */
     synchronized Set<String> forgottenAddresses() {
         return read(oldAddressesFile)
                 .map(bytes -> new String(bytes, StandardCharsets.UTF_8).lines().collect(Collectors.toSet()))

@@ -33,7 +33,7 @@ import org.apache.pekko.cluster.typed.Subscribe;
 
 /**
  * Removes unreachable members from the Pekko cluster when {@link DowningRule} says so. It runs on every node. Pekko's
- * split brain resolver would not do: it stops the minority, which must go on voting and serving eventual reads.
+ * split brain resolver would not do: it stops the minority, which must keep voting and serving eventual reads.
  */
 public final class Downing extends AbstractBehavior<Object> {
     private static final Duration TICK = Duration.ofMillis(250);

@@ -251,14 +251,14 @@ final class EpochCodec {
     private static ReplicasNamedRecord encode(List<Preference> named) {
         var nodes = new Names();
         var tables = new LinkedHashMap<PartitionId, TableReplicasRecord.Builder>();
-        for (Preference one : named) {
-            PartitionId partition = one.partition();
+        for (Preference preference : named) {
+            PartitionId partition = preference.partition();
             var table = new PartitionId(partition.table(), partition.tableEpoch(), 0);
             tables.computeIfAbsent(table, first -> TableReplicasRecord.newBuilder()
                             .setTable(first.table())
                             .setTableEpoch(first.tableEpoch()))
                     .addPartitions(partition.partition())
-                    .addReplicas(nodes.positionOf(one.primary()));
+                    .addReplicas(nodes.positionOf(preference.primary()));
         }
         var record = ReplicasNamedRecord.newBuilder();
         tables.values().forEach(record::addTables);

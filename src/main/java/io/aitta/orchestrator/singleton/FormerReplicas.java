@@ -60,9 +60,9 @@ final class FormerReplicas {
      * before.
      */
     private CompletionStage<Boolean> awaitGone(NodeId node, PartitionId partition, Waiting waiting) {
-        return shared.agents.describe(node, Set.of(partition), RESPONSE_TIMEOUT).thenCompose(told -> {
+        return shared.agents.describe(node, Set.of(partition), RESPONSE_TIMEOUT).thenCompose(result -> {
             // A node that is up and does not respond may still have the data.
-            boolean isGone = told.map(response -> response.replicas().isEmpty())
+            boolean isGone = result.map(response -> response.replicas().isEmpty())
                     .orElseGet(() -> !shared.health.up().contains(node));
             if (isGone || waiting.isLate(System.nanoTime())) {
                 return CompletableFuture.completedFuture(isGone);
@@ -72,13 +72,13 @@ final class FormerReplicas {
         });
     }
 
-    void onGone(FormerReplicaGone told) {
-        if (told.isGone()) {
-            gone.add(told.waiting().requestId());
-            shared.queue.putBack(told.waiting());
+    void onGone(FormerReplicaGone result) {
+        if (result.isGone()) {
+            gone.add(result.waiting().requestId());
+            shared.queue.putBack(result.waiting());
         } else {
             ChangeQueue.rejectLate(
-                    told.waiting().change(), "the node is still removing the data of the replica that it held before");
+                    result.waiting().change(), "the node is still removing the data of the replica that it held before");
         }
     }
 }

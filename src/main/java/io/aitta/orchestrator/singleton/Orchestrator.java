@@ -85,7 +85,7 @@ public final class Orchestrator {
                         settings,
                         node,
                         () -> new Reconciler(settings.reconciler())::decide,
-                        context -> context.spawn(TopologyPublisher.create(), "spreader")::tell))
+                        context -> context.spawn(TopologyPublisher.create(), "publisher")::tell))
                 .onFailure(SupervisorStrategy.restartWithBackoff(
                         settings.retryAfter(), settings.retryAfter().multipliedBy(50), 0.2));
         var orchestrator = ClusterSingleton.get(system)

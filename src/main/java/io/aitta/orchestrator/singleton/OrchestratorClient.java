@@ -2,7 +2,7 @@ package io.aitta.orchestrator.singleton;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.singleton.OrchestratorMessage.Asking;
+import io.aitta.orchestrator.singleton.OrchestratorMessage.RequestInfo;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
@@ -89,9 +89,9 @@ public final class OrchestratorClient {
                                     RETRY_INTERVAL,
                                     RETRY_INTERVAL,
                                     () -> orchestrator.tell(new Change(
-                                            command, new Asking(requestId, true, millisTo(deadlineNanos), replyTo))),
+                                            command, new RequestInfo(requestId, true, millisTo(deadlineNanos), replyTo))),
                                     system.executionContext()));
-                    return new Change(command, new Asking(requestId, false, millisLeft, replyTo));
+                    return new Change(command, new RequestInfo(requestId, false, millisLeft, replyTo));
                 },
                 Duration.ofMillis(millisLeft),
                 system.scheduler());

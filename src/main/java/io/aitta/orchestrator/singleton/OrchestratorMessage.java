@@ -29,7 +29,7 @@ public sealed interface OrchestratorMessage {
 
     /** A change request. The response is an {@link OrchestratorReply}. */
     record Change(
-            @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "order")
+            @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
                     @JsonSubTypes({
                         @Type(AdminCommand.CreateTable.class),
                         @Type(AdminCommand.AlterTable.class),
@@ -49,7 +49,7 @@ public sealed interface OrchestratorMessage {
                         @Type(AdminCommand.RecoverPartition.class)
                     })
                     AdminCommand command,
-            Asking asking)
+            RequestInfo request)
             implements OrchestratorMessage, CborMessage {}
 
     /**
@@ -59,7 +59,7 @@ public sealed interface OrchestratorMessage {
      *     made only once
      * @param again whether the request was sent before, perhaps to another orchestrator
      */
-    record Asking(String requestId, boolean again, long millisLeft, ActorRef<OrchestratorReply> replyTo) {}
+    record RequestInfo(String requestId, boolean again, long millisLeft, ActorRef<OrchestratorReply> replyTo) {}
 
     /** The response is {@link OrchestratorReply.Status}. There is none before the orchestrator is active. */
     record AskStatus(ActorRef<OrchestratorReply> replyTo) implements OrchestratorMessage, CborMessage {}

@@ -316,8 +316,8 @@ final class ReconcilerLoop {
     }
 
     void onPerformed(NodeId node, List<Declined> declined) {
-        declined.forEach(one -> context.getLog()
-                .debug("Node {} has not done {}: {}", node, one.command(), one.message()));
+        declined.forEach(rejection -> context.getLog()
+                .debug("Node {} has not done {}: {}", node, rejection.command(), rejection.message()));
         askForReports(node);
         long next = System.nanoTime() + ASK_AFTER_COMMANDS_NANOS;
         askAgainNanos.put(node, next);

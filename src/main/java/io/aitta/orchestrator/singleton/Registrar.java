@@ -69,7 +69,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         this.member = member;
         this.orchestrator = orchestrator;
         this.helloInterval = helloInterval;
-        known = node.clusterFile().known();
+        known = node.clusterFile().knownCluster();
         learned = known.orElse(null);
         orchestratorNode = node.health().oldest();
         var self = context.getSelf();

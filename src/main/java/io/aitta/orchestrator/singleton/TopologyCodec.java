@@ -63,7 +63,7 @@ public final class TopologyCodec {
             encode(table.options()).ifPresent(encoded::setOptions);
             table.learners().forEach((zone, count) -> encoded.addLearners(encodeLearners(zone, count)));
             encoded.setBalanceDue(table.balanceDue());
-            topology.partitionsOf(table.name()).forEach(one -> encoded.addPartitions(encode(one, positions)));
+            topology.partitionsOf(table.name()).forEach(partition -> encoded.addPartitions(encode(partition, positions)));
             record.addTables(encoded);
         }
         if (!topology.moves().equals(Moves.NONE)) {
@@ -109,8 +109,8 @@ public final class TopologyCodec {
             tables.put(info, partitions);
         }
         List<RemovedNode> removed = record.getRemovedNodesList().stream()
-                .map(one -> new RemovedNode(
-                        new NodeId(one.getNode()), one.getIncarnation(), new Epoch(one.getRemovedEpoch())))
+                .map(node -> new RemovedNode(
+                        new NodeId(node.getNode()), node.getIncarnation(), new Epoch(node.getRemovedEpoch())))
                 .toList();
         return new Topology(
                 new Epoch(record.getEpoch()),

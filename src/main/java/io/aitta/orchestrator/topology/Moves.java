@@ -29,7 +29,7 @@ public record Moves(long begun, List<Move> inProgress, List<FinishedMove> ended,
     }
 
     public Optional<FinishedMove> ended(long id) {
-        return ended.stream().filter(one -> one.move().id() == id).findFirst();
+        return ended.stream().filter(finished -> finished.move().id() == id).findFirst();
     }
 
     /** The moves in progress. A partition has at most one. */

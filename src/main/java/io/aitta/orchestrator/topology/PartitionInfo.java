@@ -141,7 +141,7 @@ public record PartitionInfo(
                 .filter(replica -> !replica.node().equals(gone))
                 .toList();
         List<NodeId> initial = initialVoters.contains(gone) ? List.of() : initialVoters;
-        var reported = primary.filter(one -> !one.node().equals(gone));
+        var reported = primary.filter(current -> !current.node().equals(gone));
         return new PartitionInfo(id, fewer, initial, reported, term, replicasWanted, recovering, keepsLearners);
     }
 
@@ -155,7 +155,7 @@ public record PartitionInfo(
                 .filter(survivors::contains)
                 .map(ReplicaInfo::voter)
                 .toList();
-        var reported = primary.filter(one -> survivors.contains(one.node()));
+        var reported = primary.filter(current -> survivors.contains(current.node()));
         return new PartitionInfo(id, left, List.of(), reported, term, replicasWanted, true, false);
     }
 

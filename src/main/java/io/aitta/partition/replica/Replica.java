@@ -499,7 +499,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
         } else if (status == null) {
-            // The topology may still name this node as primary. For _meta, it can only change if writes go on.
+            // The topology may still name this node as primary. For _meta, it can only change if writes continue.
             (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
         } else if (!(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);

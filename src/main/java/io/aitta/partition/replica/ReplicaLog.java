@@ -384,7 +384,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             inFlight.skippedTo(index);
             local.awaitsSnapshot = false;
             local.notifyProgress();
-            replicaContext.metrics().copied();
+            replicaContext.metrics().snapshotInstalled();
             context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
         } else if (effect instanceof Effect.DiscardSnapshot) {
             snapshot.discard();

@@ -140,7 +140,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         }
         var chunk = (SnapshotServer.Chunk) arrived.reply().get();
         var rows = chunk.rows();
-        if (!limits.mayGoOn(bytes + rows.rows().length, chunk.totalBytes(), local.nowNanos())) {
+        if (!limits.mayContinue(bytes + rows.rows().length, chunk.totalBytes(), local.nowNanos())) {
             return abort("the disk of this node is nearly full");
         }
         try {

@@ -64,7 +64,7 @@ public final class SnapshotLimits {
      *
      * @param total the estimated size of the snapshot in bytes
      */
-    boolean mayGoOn(long fetched, long total, long nowNanos) {
+    boolean mayContinue(long fetched, long total, long nowNanos) {
         long bytes = Math.min(fetched, 2 * Math.abs(total - fetched));
         boolean hasSpace = space.test(bytes * (maxSnapshots - fetches.availablePermits()));
         if (!hasSpace) {

@@ -50,7 +50,7 @@ public final class StallDetector {
      * Begins to check the disks, until the actor system terminates.
      *
      * @param journalBusyNanos for how long the journal has worked on its current group of writes; must not block
-     * @param limit one piece of work that takes longer than this is a stall
+     * @param limit a task that takes longer than this is a stall
      */
     public void start(NodeId self, ActorSystem<?> system, LongSupplier journalBusyNanos, Duration limit) {
         var interval = limit.dividedBy(CHECKS_PER_LIMIT);

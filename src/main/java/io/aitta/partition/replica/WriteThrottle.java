@@ -61,13 +61,13 @@ final class WriteThrottle {
     }
 
     private synchronized Optional<NodeId> learnerOf(Optional<Status> status, long nowNanos) {
-        boolean goesOn = learner.isPresent()
+        boolean continues = learner.isPresent()
                 && nowNanos - endsAtNanos < 0
                 && status.filter(now -> now.role() == Status.Role.PRIMARY
                                 && now.term().equals(term)
                                 && now.membership().isLearner(learner.get()))
                         .isPresent();
-        if (!goesOn) {
+        if (!continues) {
             learner = Optional.empty();
         }
         return learner;

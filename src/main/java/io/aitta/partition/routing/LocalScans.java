@@ -127,11 +127,11 @@ public final class LocalScans {
      * new one.
      */
     private void release(Snapshot snapshot, ScanServer.Request request, CborMessage reply) {
-        boolean goesOn =
+        boolean hasMore =
                 reply instanceof ScanReply.Page rows && !rows.snapshot().isEmpty()
                         || reply instanceof ChangesReply.Page changed
                                 && !changed.snapshot().isEmpty();
-        if (goesOn) {
+        if (hasMore) {
             openScans.giveBack(snapshot);
         } else if (reply != null && request.snapshot() != 0) {
             openScans.finish(snapshot);
@@ -168,8 +168,8 @@ public final class LocalScans {
     }
 
     /** The name under which the next page is requested; empty if none follows. */
-    private String nameOf(Snapshot snapshot, boolean goesOn) {
-        return goesOn ? new SnapshotId(self, snapshot.number()).toString() : "";
+    private String nameOf(Snapshot snapshot, boolean hasMore) {
+        return hasMore ? new SnapshotId(self, snapshot.number()).toString() : "";
     }
 
     /**

@@ -44,7 +44,7 @@ public final class DiskSpaceTracker {
     private synchronized void note(NodeId node, DiskSpace space) {
         long now = nanos.getAsLong();
         var next = new HashMap<>(little);
-        next.values().removeIf(told -> now - told.atNanos() > MEMORY_NANOS);
+        next.values().removeIf(report -> now - report.atNanos() > MEMORY_NANOS);
         if (space == DiskSpace.ENOUGH) {
             next.remove(node);
         } else {
@@ -55,8 +55,8 @@ public final class DiskSpaceTracker {
 
     /** The disk space that the node has reported; {@link DiskSpace#ENOUGH} if it has not reported for 5 s. */
     public DiskSpace of(NodeId node) {
-        var told = little.get(node);
-        return told == null || nanos.getAsLong() - told.atNanos() > MEMORY_NANOS ? DiskSpace.ENOUGH : told.space();
+        var report = little.get(node);
+        return report == null || nanos.getAsLong() - report.atNanos() > MEMORY_NANOS ? DiskSpace.ENOUGH : report.space();
     }
 
     /** The reason why writes must not add data to a partition with these replicas; empty if they may. */

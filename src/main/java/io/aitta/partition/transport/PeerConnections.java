@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * <p>The connections do not depend on Pekko Cluster. A node's address is learned from its membership or from its greeting, and is
  * kept for as long as the topology has the node. Heartbeats and silence are reported to the {@link HealthMonitor}.
  *
- * <p>Memory is bounded by one connection for each known node, and {@value #MAX_STRANGERS} that have not been accepted yet.
+ * <p>Memory is bounded by one connection for each known node, and {@value #MAX_UNAUTHENTICATED} that have not been accepted yet.
  *
  * <p>Thread-safe. {@link #send} never blocks.
  */
@@ -58,7 +58,7 @@ public final class PeerConnections implements AutoCloseable {
     private static final long RECONNECT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private static final long WARN_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(10);
-    private static final int MAX_STRANGERS = 100;
+    private static final int MAX_UNAUTHENTICATED = 100;
 
     /**
      * @param host the host name by which other nodes reach this one
@@ -74,7 +74,7 @@ public final class PeerConnections implements AutoCloseable {
     private final Optional<NodeTls> tls;
     private final Map<NodeId, OutboundConnection> outbound = new ConcurrentHashMap<>();
     private final Map<NodeId, Inbound> inbound = new ConcurrentHashMap<>();
-    private final Queue<Socket> strangers = new ConcurrentLinkedQueue<>();
+    private final Queue<Socket> unauthenticated = new ConcurrentLinkedQueue<>();
     /** For each node, the member whose address was dialed last. Guarded by this. */
     private final Map<NodeId, Long> dialedMembers = new HashMap<>();
 
@@ -154,7 +154,7 @@ public final class PeerConnections implements AutoCloseable {
                 Thread.currentThread().interrupt();
             }
         }
-        strangers.forEach(PeerConnections::close);
+        unauthenticated.forEach(PeerConnections::close);
         inbound.values().forEach(connection -> close(connection.socket()));
     }
 
@@ -232,10 +232,10 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     private void admit(Socket socket) {
-        strangers.add(socket);
-        if (strangers.size() > MAX_STRANGERS) {
+        unauthenticated.add(socket);
+        if (unauthenticated.size() > MAX_UNAUTHENTICATED) {
             // The connection that has waited longest. A node sends its greeting immediately.
-            Optional.ofNullable(strangers.poll()).ifPresent(PeerConnections::close);
+            Optional.ofNullable(unauthenticated.poll()).ifPresent(PeerConnections::close);
         }
         start("aitta-peer-in", () -> serve(socket));
     }
@@ -257,7 +257,7 @@ public final class PeerConnections implements AutoCloseable {
         } catch (IOException e) {
             log.debug("A connection from {} has ended: {}", socket.getRemoteSocketAddress(), e.getMessage());
         } finally {
-            strangers.remove(socket);
+            unauthenticated.remove(socket);
         }
     }
 
@@ -299,7 +299,7 @@ public final class PeerConnections implements AutoCloseable {
         var replaced = inbound.put(node, connection);
         boolean isSilent = false;
         try {
-            strangers.remove(socket);
+            unauthenticated.remove(socket);
             if (replaced != null) {
                 close(replaced.socket());
             }

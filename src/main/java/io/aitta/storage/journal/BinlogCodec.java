@@ -268,7 +268,7 @@ public final class BinlogCodec {
                 .setPrimary(lost.primary().value())
                 .setTerm(lost.term().value())
                 .setAcknowledged(lost.acknowledged().value())
-                .setHasSnapshot(lost.copied())
+                .setHasSnapshot(lost.hasSnapshot())
                 .build();
     }
 

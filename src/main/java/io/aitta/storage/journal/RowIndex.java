@@ -30,9 +30,9 @@ public final class RowIndex {
         if (last != null) {
             var run = last.getValue();
             long rows = Math.min(run.rows(), first.value() - last.getKey().value());
-            boolean goesOn = first.value() == last.getKey().value() + rows && sequenceNumber == run.row() + rows;
-            runs.put(last.getKey(), new Run(run.row(), goesOn ? rows + 1 : rows));
-            if (goesOn) {
+            boolean extendsRun = first.value() == last.getKey().value() + rows && sequenceNumber == run.row() + rows;
+            runs.put(last.getKey(), new Run(run.row(), extendsRun ? rows + 1 : rows));
+            if (extendsRun) {
                 return;
             }
         }

@@ -28,7 +28,7 @@ import java.util.function.Function;
  */
 public final class FakeAdmin {
     /** Admin commands that the orchestrator received, oldest first. */
-    public final List<AdminCommand> ordered = new CopyOnWriteArrayList<>();
+    public final List<AdminCommand> submitted = new CopyOnWriteArrayList<>();
 
     public volatile OrchestratorReply response = new OrchestratorReply.Done(4, 0);
     public final Function<Call, Admin> service;
@@ -39,7 +39,7 @@ public final class FakeAdmin {
         service = new AdminServiceFactory(view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits)
                 .create(
                         (command, deadlineNanos) -> {
-                            ordered.add(command);
+                            submitted.add(command);
                             if (response instanceof OrchestratorReply.Done
                                     && command instanceof AdminCommand.PreferPrimary transfer) {
                                 elect(transfer, view);

@@ -183,7 +183,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void a_replica_that_waits_for_a_snapshot_is_reported_as_copying() {
+    void a_replica_that_waits_for_a_snapshot_is_reported_as_receiving_it() {
         nodes.replica("n001", report(Role.PRIMARY, 7, 100));
         nodes.replica("n002", report(Role.SECONDARY, 7, 99));
         nodes.replica("n003", report(Role.SECONDARY, 7, 99));
@@ -195,12 +195,12 @@ class ReplicaServiceTest {
                 Map.of(
                         N2, new Peer(new LogIndex(99), true, false, true),
                         N3, new Peer(new LogIndex(0), true, true, false)));
-        assertThat(copying()).containsExactly(false, false, true);
+        assertThat(receiving()).containsExactly(false, false, true);
         nodes.replica("n002", report(Role.SECONDARY, 7, 0));
-        assertThat(copying()).as("one without any entry lacks everything").containsExactly(false, true, true);
+        assertThat(receiving()).as("one without any entry lacks everything").containsExactly(false, true, true);
     }
 
-    private List<Boolean> copying() {
+    private List<Boolean> receiving() {
         var request = live();
         return done(replicas.listPartitions(request, soon())).getPartitions(0).getReplicasList().stream()
                 .map(replica -> replica.getState().getReceivingSnapshot())
@@ -210,7 +210,7 @@ class ReplicaServiceTest {
     // ---- moves --------------------------------------------------------------------------------------------------
 
     @Test
-    void a_move_that_cannot_go_on_reports_what_it_waits_for() {
+    void a_move_that_cannot_continue_reports_what_it_waits_for() {
         begin(Optional.empty(), Optional.of(N2), ReplicaInfo.Role.VOTER);
         group(
                 N1,
@@ -239,12 +239,12 @@ class ReplicaServiceTest {
         nodes.replica(
                 "n004",
                 new ReplicaReport(FIRST, false, Role.LEARNER, Optional.of(N1), 7, 0, 0, 0, 300, 1_000, false, false));
-        var copying = migration();
-        assertThat(copying.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
-        assertThat(copying.getPercent()).isEqualTo(27);
-        assertThat(copying.getReceivedBytes()).isEqualTo(300);
-        assertThat(copying.getSnapshotBytes()).isEqualTo(1_000);
-        assertThat(copying.getLag()).isEqualTo(100);
+        var receiving = migration();
+        assertThat(receiving.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
+        assertThat(receiving.getPercent()).isEqualTo(27);
+        assertThat(receiving.getReceivedBytes()).isEqualTo(300);
+        assertThat(receiving.getSnapshotBytes()).isEqualTo(1_000);
+        assertThat(receiving.getLag()).isEqualTo(100);
 
         nodes.replica(
                 "n004", new ReplicaReport(FIRST, false, Role.LEARNER, Optional.of(N1), 7, 0, 0, 0, 0, 0, false, false));
@@ -453,7 +453,7 @@ class ReplicaServiceTest {
     }
 
     @Test
-    void without_a_named_survivor_the_one_whose_log_is_ahead_goes_on() {
+    void without_a_named_survivor_the_one_whose_log_is_ahead_continues() {
         // n001 was cut off as primary of term 6. Since then it has written many entries that no other replica has.
         nodes.replica("n001", report(Role.SECONDARY, 6, 120));
         nodes.replica("n002", report(Role.SECONDARY, 7, 95));

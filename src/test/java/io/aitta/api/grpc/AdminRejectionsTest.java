@@ -264,13 +264,13 @@ class AdminRejectionsTest {
     @Test
     void an_invalid_request_is_rejected_with_the_reason_the_field_and_the_valid_values() {
         for (Nonsense one : nonsense()) {
-            open.admin.ordered.clear();
+            open.admin.submitted.clear();
             var rejection = rejected(() -> call(one.request())).with(one.code(), one.reason());
             if (one.field() != null) {
                 rejection.blaming(one.field());
             }
             rejection.saying(one.says());
-            assertThat(open.admin.ordered).as("%s was handed on", one).isEmpty();
+            assertThat(open.admin.submitted).as("%s was handed on", one).isEmpty();
         }
     }
 
@@ -286,13 +286,13 @@ class AdminRejectionsTest {
 
     @Test
     void a_plausible_request_is_left_to_the_orchestrator() {
-        call(migrate("made-a-moment-ago", LAST, "n8", "n9").setExpectedEpoch(0).build());
-        assertThat(open.admin.ordered).last().isInstanceOf(AdminCommand.MoveReplica.class);
+        call(migrate("just-created", LAST, "n8", "n9").setExpectedEpoch(0).build());
+        assertThat(open.admin.submitted).last().isInstanceOf(AdminCommand.MoveReplica.class);
         call(SetTableReplicasRequest.newBuilder()
                 .setTable("_meta")
                 .setReplicas(5)
                 .build());
-        assertThat(open.admin.ordered).last().isEqualTo(new AdminCommand.SetReplicas("_meta", 5));
+        assertThat(open.admin.submitted).last().isEqualTo(new AdminCommand.SetReplicas("_meta", 5));
         open.admin.response =
                 new OrchestratorReply.Rejected(ErrorReason.NOT_ENOUGH_NODES, "n1 is the last node that could hold anything");
         rejected(() -> call(DrainNodeRequest.newBuilder().setNode("n1").build()))

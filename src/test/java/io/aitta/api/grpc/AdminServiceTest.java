@@ -48,7 +48,7 @@ class AdminServiceTest {
                                 DropTableRequest.newBuilder().setName("users").build())
                         .getEpoch())
                 .isEqualTo(5);
-        assertThat(open.admin.ordered)
+        assertThat(open.admin.submitted)
                 .containsExactly(
                         new AdminCommand.CreateTable(
                                 "users",
@@ -157,7 +157,7 @@ class AdminServiceTest {
     @Test
     void altering_a_table_changes_only_the_given_options() {
         admin.alterTable(alter(TableOptions.newBuilder().setMaxValueBytes(9)));
-        assertThat(open.admin.ordered)
+        assertThat(open.admin.submitted)
                 .containsExactly(
                         new AdminCommand.AlterTable("t", OptionalLong.empty(), Optional.empty(), OptionalInt.of(9)));
     }

@@ -47,10 +47,10 @@ class FrameValidatorTest {
             var validator = new FrameValidator(() -> nowNanos);
             byte[] released = {};
             for (int at = 0; at < CONVERSATION.length; at += size) {
-                byte[] piece = Arrays.copyOfRange(CONVERSATION, at, Math.min(at + size, CONVERSATION.length));
-                released = join(released, add(validator, piece));
+                byte[] chunk = Arrays.copyOfRange(CONVERSATION, at, Math.min(at + size, CONVERSATION.length));
+                released = join(released, add(validator, chunk));
             }
-            assertThat(released).as("pieces of %d bytes", size).isEqualTo(CONVERSATION);
+            assertThat(released).as("chunks of %d bytes", size).isEqualTo(CONVERSATION);
         }
     }
 

@@ -120,7 +120,7 @@ class GrpcAuthorizerTest {
         ((Logger) LoggerFactory.getLogger(AuditLog.LOGGER)).setLevel(Level.INFO);
         access = new TokenAuthorizer(tokens(
                 line("ops", ADMIN, "admin"),
-                line("stranger", OF_ANOTHER_TABLE, "admin:another"),
+                line("other-admin", OF_ANOTHER_TABLE, "admin:another"),
                 line("reader", READER, "read-only:default"),
                 line("writer", WRITER, "read-write:def*"),
                 line("owner", OWNER, "admin:default")));

@@ -258,13 +258,13 @@ class StreamingFuzzTest {
         if (corrupt) {
             frames = ByteString.fromArray(RandomMessages.mutated(frames.toArray(), random));
         }
-        var pieces = new ArrayList<ByteString>();
+        var chunks = new ArrayList<ByteString>();
         for (var rest = frames; !rest.isEmpty(); ) {
-            int piece = Math.min(rest.size(), 1 + random.nextInt(random.nextBoolean() ? 6 : 400));
-            pieces.add(rest.take(piece));
-            rest = rest.drop(piece);
+            int chunk = Math.min(rest.size(), 1 + random.nextInt(random.nextBoolean() ? 6 : 400));
+            chunks.add(rest.take(chunk));
+            rest = rest.drop(chunk);
         }
-        CompletionStage<List<byte[]>> split = Source.from(pieces)
+        CompletionStage<List<byte[]>> split = Source.from(chunks)
                 .via(new FrameSplitter(100_000, Duration.ofSeconds(1), false, Reservation.NONE, consumed -> {}))
                 .runWith(Sink.seq(), open.system);
         var result = split.toCompletableFuture()

@@ -226,13 +226,13 @@ class WireTest {
 
     @Test
     void health_checks_need_no_token_and_so_occupy_none_of_the_limits() throws IOException {
-        try (var stranger = rawClient()) {
-            stranger.start(
+        try (var anonymous = rawClient()) {
+            anonymous.start(
                     frame(HEADERS, END_HEADERS, 1, RawHttp2.HEALTH_CHECK),
                     frame(DATA, 0, 1, new byte[1]),
                     frame(HEADERS, END_HEADERS, 3, headersOf("/grpc.health.v1.Health/Watch")),
                     RawHttp2.emptyMessage(3));
-            stranger.next(DATA);
+            anonymous.next(DATA);
             Eventually.holds(() -> assertThat(open.admission.requests()).isZero());
             assertThat(open.admission.streams()).isZero();
         }

@@ -104,7 +104,7 @@ class ApiServerTest {
                                 server.request("/aitta/v1/nodes/n1/drain").POST(HttpRequest.BodyPublishers.noBody())))
                         .at("/epoch")
                         .textValue())
-                .as("an order without a body")
+                .as("a command without a body")
                 .isEqualTo("2");
     }
 
@@ -204,14 +204,14 @@ class ApiServerTest {
 
     @Test
     void admin_commands_from_pages_of_other_sites_are_rejected() {
-        var order = server.request("/aitta/v1/nodes/n1/drain").POST(HttpRequest.BodyPublishers.noBody());
+        var drain = server.request("/aitta/v1/nodes/n1/drain").POST(HttpRequest.BodyPublishers.noBody());
         rejected(
-                server.send(order.copy().header("Origin", "http://evil.example")),
+                server.send(drain.copy().header("Origin", "http://evil.example")),
                 403,
                 "PERMISSION_DENIED",
                 "",
                 "pages of other sites");
-        assertThat(server.send(order.copy().header("Origin", "http://127.0.0.1:" + server.port()))
+        assertThat(server.send(drain.copy().header("Origin", "http://127.0.0.1:" + server.port()))
                         .statusCode())
                 .isEqualTo(200);
     }

@@ -142,9 +142,9 @@ class HttpAuditTest {
                     .matches("rejected: who=anyone" + FROM_HERE + "action=\"http /metrics\" reason=HOST_NOT_ALLOWED .*");
         }
         logged.list.clear();
-        HttpGuard strangersOnly = (request, wanted) -> HttpGuard.Verdict.rejected(
+        HttpGuard rejectsAll = (request, wanted) -> HttpGuard.Verdict.rejected(
                 "anyone", ApiException.of(ErrorReason.NOT_ON_LOOPBACK, "from this machine only"));
-        try (var server = new OpenHttpServer(strangersOnly, routes())) {
+        try (var server = new OpenHttpServer(rejectsAll, routes())) {
             server.get("/aitta/v1/topology");
             assertThat(onlyLine()).contains("action=\"http GetTopology\" reason=NOT_ON_LOOPBACK");
         }

@@ -160,7 +160,7 @@ class KeysOverHttpProtectionTest {
     @Test
     @Order(Integer.MAX_VALUE)
     @SuppressWarnings("try") // The connections only have to stay open.
-    void downloads_that_are_not_read_are_evicted_and_others_go_on() throws Exception {
+    void downloads_that_are_not_read_are_evicted_and_others_continue() throws Exception {
         orders.put("download", LARGE, AUTH, bearer(WRITER)).assertStatus(204);
         assertThat(orders.get("download", AUTH, bearer(WRITER)).text()).isEqualTo(LARGE);
         double before = evictions();

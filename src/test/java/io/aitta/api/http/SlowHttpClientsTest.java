@@ -29,19 +29,19 @@ class SlowHttpClientsTest {
     private static final Duration IDLE = Duration.ofSeconds(1);
 
     private static OpenHttpServer open;
-    private static HttpServer impatient;
+    private static HttpServer withShortTimeout;
 
     @BeforeAll
     static void open() {
         open = new OpenHttpServer(ApiRoute.of(
                 AdminProto.getDescriptor().findServiceByName("Admin"),
                 (method, request, call) -> CompletableFuture.completedFuture(ChangeResponse.getDefaultInstance())));
-        impatient = open.openWithIdleTimeout(IDLE);
+        withShortTimeout = open.openWithIdleTimeout(IDLE);
     }
 
     @AfterAll
     static void close() throws Exception {
-        impatient.close(Duration.ofMillis(200)).toCompletableFuture().get(10, TimeUnit.SECONDS);
+        withShortTimeout.close(Duration.ofMillis(200)).toCompletableFuture().get(10, TimeUnit.SECONDS);
         open.close();
     }
 
@@ -54,7 +54,7 @@ class SlowHttpClientsTest {
     @Test
     void connections_that_say_nothing_or_stop_in_the_middle_of_their_headers_are_closed() throws Exception {
         for (var words : List.of("", "GET /al", "GET /alive HTTP/1.1\r\nHost: 127.0", "POST / HTTP/1.1\r\nX")) {
-            try (var silent = connected(impatient.address().getPort())) {
+            try (var silent = connected(withShortTimeout.address().getPort())) {
                 silent.getOutputStream().write(words.getBytes());
                 assertThat(isEnded(silent)).as(words).isTrue();
             }
@@ -67,10 +67,10 @@ class SlowHttpClientsTest {
         var silent = new ArrayList<Socket>();
         try {
             for (int i = 0; i < most; i++) {
-                silent.add(connected(impatient.address().getPort()));
+                silent.add(connected(withShortTimeout.address().getPort()));
             }
             assertThat(responseTo(
-                            impatient.address().getPort(),
+                            withShortTimeout.address().getPort(),
                             "GET /alive HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n"))
                     .contains(" 200 ");
         } finally {

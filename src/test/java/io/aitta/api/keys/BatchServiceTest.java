@@ -61,12 +61,12 @@ class BatchServiceTest {
 
     @Test
     void each_entry_has_its_own_outcome() {
-        var keys = List.of("done", "refused", "unknown", "done-too");
+        var keys = List.of("done", "rejected", "unknown", "done-too");
         open.partitions.onWrite = (partition, operation) -> switch (operation
                 .getSet()
                 .getKey()
                 .toStringUtf8()) {
-            case "refused" -> CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "one of three is up"));
+            case "rejected" -> CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "one of three is up"));
             case "unknown" -> CompletableFuture.completedFuture(new WriteReply.Unknown("timed out"));
             default -> null;
         };
@@ -240,10 +240,10 @@ class BatchServiceTest {
     void each_removal_has_its_own_outcome() {
         kv.multiSet(multiSet(List.of("there"), "v"));
         open.partitions.onWrite = (partition, operation) ->
-                operation.getDelete().getKey().toStringUtf8().equals("refused")
+                operation.getDelete().getKey().toStringUtf8().equals("rejected")
                         ? CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, "full"))
                         : null;
-        var deletes = kv.multiDelete(multiDelete("there", "refused", "missing")).getDeletesList();
+        var deletes = kv.multiDelete(multiDelete("there", "rejected", "missing")).getDeletesList();
         assertThat(deletes.get(0).getExisted()).isTrue();
         assertThat(deletes.get(1).getError()).isEqualTo(error(KeyError.Kind.KIND_UNAVAILABLE, "OVERLOADED", "full"));
         assertThat(deletes.get(2)).isEqualTo(KeyDelete.getDefaultInstance());

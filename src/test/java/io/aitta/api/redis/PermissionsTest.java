@@ -85,8 +85,8 @@ class PermissionsTest {
             while (!command.takes(words.size())) {
                 words.add("1");
             }
-            try (var stranger = open.client()) {
-                if (!"-NOAUTH Authentication required.".equals(stranger.call(words.toArray(String[]::new)))) {
+            try (var anonymous = open.client()) {
+                if (!"-NOAUTH Authentication required.".equals(anonymous.call(words.toArray(String[]::new)))) {
                     responded.add(command.name());
                 }
             }
@@ -100,10 +100,10 @@ class PermissionsTest {
     @Test
     void aClientThatNeverAuthenticatesIsDisconnected() throws Exception {
         var protection = new PortSecurity(access, new AuditLog(), Optional.empty(), Quotas.none());
-        try (var impatient =
+        try (var withShortTimeout =
                         new OpenRedisServer(FakeTopology.of(1, "default", 1), protection, 10, Duration.ofSeconds(2));
-                var silent = impatient.client();
-                var known = impatient.client()) {
+                var silent = withShortTimeout.client();
+                var known = withShortTimeout.client()) {
             known.call("AUTH", READER);
             assertThat(silent.isClosed()).isTrue();
             assertThat(known.call("PING")).isEqualTo("PONG");

@@ -223,8 +223,8 @@ class RedisServerTest {
     /** The keys change together while the node reads them for a pipeline. */
     @Test
     void theKeysOfOneCommandAreReadAtOnePointInTime() {
-        var keys = IntStream.range(0, 32).mapToObj(i -> "{moment}" + i).toList();
-        var table = new PartitionId("default", 1, KeyHash.partitionOf("{moment}".getBytes(StandardCharsets.UTF_8), 16));
+        var keys = IntStream.range(0, 32).mapToObj(i -> "{snapshot}" + i).toList();
+        var table = new PartitionId("default", 1, KeyHash.partitionOf("{snapshot}".getBytes(StandardCharsets.UTF_8), 16));
         var value = new AtomicInteger();
         Runnable change = () -> {
             var next = ByteString.copyFromUtf8("v" + value.incrementAndGet());
@@ -238,7 +238,7 @@ class RedisServerTest {
         };
         change.run();
         open.partitions.afterGet = change;
-        client.write("GET {moment}0\r\n".repeat(20) + "MGET " + String.join(" ", keys) + "\r\n");
+        client.write("GET {snapshot}0\r\n".repeat(20) + "MGET " + String.join(" ", keys) + "\r\n");
         for (int i = 0; i < 20; i++) {
             client.reply();
         }

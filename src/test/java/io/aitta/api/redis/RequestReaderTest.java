@@ -67,7 +67,7 @@ class RequestReaderTest {
     }
 
     @Test
-    void strangersSayLittle() {
+    void unauthenticatedClientsMaySendOnlySmallRequests() {
         reader.setAuthenticated(false);
         assertThatThrownBy(() -> read("*11\r\n")).hasMessageContaining("unauthenticated multibulk length");
         var other = new RequestReader(10, 1 << 20);
@@ -89,7 +89,7 @@ class RequestReaderTest {
 
     /** The network may split requests at any byte. */
     @Test
-    void anyRequestsComeThroughInAnyPieces() throws ProtocolException {
+    void anyRequestsComeThroughInAnyChunks() throws ProtocolException {
         var random = new Random(7);
         for (int round = 0; round < 300; round++) {
             var sent = new ArrayList<List<String>>();

@@ -175,7 +175,7 @@ class TagRangeTest {
         assertThat(problem.message())
                 .contains("the hash tag '42'", "after 5 of them", "NO_PRIMARY", "send the same request again");
         assertThat(keys()).hasSize(3);
-        assertThat(partitions.scans.snapshots).as("given up").isEmpty();
+        assertThat(partitions.scans.snapshots).as("released").isEmpty();
         removed(tagged(KeyRange.newBuilder()));
         assertThat(keys()).isEmpty();
     }

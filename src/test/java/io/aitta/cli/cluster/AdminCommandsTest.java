@@ -405,22 +405,22 @@ class AdminCommandsTest extends SingleNodeFixture {
         var nobody = shell.run("node", "remove", "n2", "--force");
         nobody.fails(2, "there is no terminal for a confirmation; add --yes if that is what you want\n");
         assertThat(nobody.err()).startsWith("aitta node remove: node n2 would be declared lost for good" + loss);
-        assertThat(orders()).as("nothing was ordered").isEmpty();
+        assertThat(removals()).as("nothing was sent").isEmpty();
 
         var rejected = shell.atTerminal("no").run("node", "remove", "n2", "--force");
         rejected.fails(1, "Type n2 to continue: aitta node remove: nothing was done\n");
-        assertThat(orders()).isEmpty();
+        assertThat(removals()).isEmpty();
         shell.atTerminal("n2")
                 .run("node", "remove", "n2", "--force")
                 .prints("node n2 is declared lost, epoch 50" + loss);
         shell.run("node", "remove", "n2", "--force", "--yes").prints("node n2 is declared lost, epoch 50" + loss);
-        assertThat(orders()).hasSize(2).allMatch(RemoveNodeRequest::getForce);
+        assertThat(removals()).hasSize(2).allMatch(RemoveNodeRequest::getForce);
         assertThat(json("node", "remove", "n2", "--force", "--dry-run"))
                 .hasToString("{\"epoch\":\"50\",\"without_majority\":[{\"table\":\"users\",\"partition\":3}],"
                         + "\"lost\":[{\"table\":\"cache\",\"partition\":0}],\"replicas_to_replace\":12}");
     }
 
-    private List<RemoveNodeRequest> orders() {
+    private List<RemoveNodeRequest> removals() {
         return proxy.received(RemoveNodeRequest.class).stream()
                 .map(received -> (RemoveNodeRequest) received.request())
                 .filter(request -> !request.getDryRun())

@@ -598,7 +598,7 @@ class LiveCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void waitingGoesOnWhileTheClusterIsUnavailableOrTheNodeIsCutOff() {
+    void waitingContinuesWhileTheClusterIsUnavailableOrTheNodeIsCutOff() {
         var calls = new AtomicInteger();
         proxy.stub(ListNodesRequest.class, request -> {
             int call = calls.incrementAndGet();

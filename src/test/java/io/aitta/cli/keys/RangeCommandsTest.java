@@ -47,7 +47,7 @@ class RangeCommandsTest extends SingleNodeFixture {
     }
 
     @Test
-    void aScanGoesOnOverPages() {
+    void aScanContinuesOverPages() {
         fill(35);
         proxy.edit(ScanRequest.class, request -> request.toBuilder()
                 .setLimit(Math.min(10, request.getLimit()))

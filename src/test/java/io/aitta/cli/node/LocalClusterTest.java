@@ -3,6 +3,7 @@ package io.aitta.cli.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Await;
 import io.aitta.cli.command.CommandException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,11 +51,9 @@ class LocalClusterTest {
     }
 
     @Test
-    void aNodeThatExitsByItselfHasCrashedButNotOneThatWasKilled() throws InterruptedException {
+    void aNodeThatExitsByItselfHasCrashedButNotOneThatWasKilled() {
         try (var cluster = start("kill -9 $$", FAILS)) {
-            while (cluster.crashes().isEmpty()) {
-                Thread.sleep(10);
-            }
+            Await.until("a node has crashed", () -> !cluster.crashes().isEmpty());
             assertThat(cluster.crashes())
                     .containsExactly("node n2 stopped with exit code 3; its log ends with:\n  the disk is full");
         }

@@ -158,13 +158,13 @@ class TransportTest {
         });
         var write = set("late", Duration.ofMillis(100));
         var read = get("late", Duration.ofMillis(100));
-        var patient = get("patient", LONG);
+        var slow = get("slow", LONG);
         eventually(() -> node.held.size() == 3);
         allAreSent.countDown();
         assertThat(failure(write)).isInstanceOf(OutcomeUnknown.class);
         assertThat(failure(read)).isInstanceOf(Unavailable.class);
         node.respondAllTogether();
-        assertThat(patient.join().getValue().toStringUtf8()).isEqualTo("patient");
+        assertThat(slow.join().getValue().toStringUtf8()).isEqualTo("slow");
         assertThat(node.calls).extracting(PipelineCall::getTimeoutMillis).allMatch(millis -> millis > 0);
     }
 

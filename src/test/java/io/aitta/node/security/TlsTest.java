@@ -23,12 +23,12 @@ class TlsTest {
     private static Path dir;
 
     private static TestCa ours;
-    private static TestCa strangers;
+    private static TestCa untrustedCa;
 
     @BeforeAll
     static void makeCertificates() {
         ours = new TestCa(dir.resolve("ours"), "n1=127.0.0.1,localhost", "n2=127.0.0.2").expired("old=127.0.0.1");
-        strangers = new TestCa(dir.resolve("strangers"), "n1=127.0.0.1");
+        untrustedCa = new TestCa(dir.resolve("untrustedCa"), "n1=127.0.0.1");
     }
 
     @Test
@@ -38,18 +38,18 @@ class TlsTest {
     }
 
     @Test
-    void a_strangers_certificate_is_rejected_whoever_calls() {
+    void an_untrusted_certificate_is_rejected_whoever_calls() {
         assertThatThrownBy(() -> Handshake.between(
-                        strangers.ofNode("n1").createClientSSLEngine("127.0.0.1", 1),
+                        untrustedCa.ofNode("n1").createClientSSLEngine("127.0.0.1", 1),
                         ours.ofNode("n1").createServerSSLEngine("127.0.0.1", 1)))
                 .isInstanceOf(SSLException.class);
         assertThatThrownBy(() -> Handshake.between(
                         ours.ofNode("n1").createClientSSLEngine("127.0.0.1", 1),
-                        strangers.ofNode("n1").createServerSSLEngine("127.0.0.1", 1)))
+                        untrustedCa.ofNode("n1").createServerSSLEngine("127.0.0.1", 1)))
                 .isInstanceOf(SSLException.class);
         // This client accepts the certificate of the server, so only the server can reject the handshake.
         var trusting = new NodeTls(Tls.load(
-                new TlsFiles(strangers.certificate("n1"), strangers.key("n1"), Optional.of(ours.authority()))));
+                new TlsFiles(untrustedCa.certificate("n1"), untrustedCa.key("n1"), Optional.of(ours.authority()))));
         assertThatThrownBy(() -> Handshake.between(
                         trusting.createClientSSLEngine("127.0.0.1", 1),
                         ours.ofNode("n1").createServerSSLEngine("127.0.0.1", 1)))

@@ -53,7 +53,7 @@ class DowningRuleTest {
     }
 
     @Test
-    void aMajorityOfTheRemainingMembersGoesOnOnlyWithMostVotersOfMeta() {
+    void aMajorityOfTheRemainingMembersContinuesOnlyWithMostVotersOfMeta() {
         var members = set("n1", "n2", "n3");
         assertThat(DowningRule.hasQuorum(set("n1", "n2"), members, topology(5, "n1", "n2", "n3")))
                 .isTrue();
@@ -62,7 +62,7 @@ class DowningRuleTest {
     }
 
     @Test
-    void beforeThereIsATopologyAMajorityOfTheMembersGoesOn() {
+    void beforeThereIsATopologyAMajorityOfTheMembersContinues() {
         assertThat(DowningRule.hasQuorum(set("n1", "n2"), set("n1", "n2", "n3"), Topology.EMPTY))
                 .isTrue();
         assertThat(DowningRule.hasQuorum(set("n1"), set("n1", "n2"), Topology.EMPTY))
@@ -70,25 +70,25 @@ class DowningRuleTest {
     }
 
     @Test
-    void ofTwoHalvesTheOneWithMostVotersOfMetaGoesOn() {
+    void ofTwoHalvesTheOneWithMostVotersOfMetaContinues() {
         var topology = topology(4, "n1", "n2", "n3");
-        assertThat(goesOn(topology, "n2", "n3")).isTrue();
-        assertThat(goesOn(topology, "n1", "n4")).isFalse();
+        assertThat(survives(topology, "n2", "n3")).isTrue();
+        assertThat(survives(topology, "n1", "n4")).isFalse();
     }
 
     @Test
-    void aMinorityOfTheMembersDoesNotGoOnEvenWithMostVotersOfMeta() {
-        assertThat(goesOn(topology(5, "n1", "n2", "n3"), "n1", "n2")).isFalse();
+    void aMinorityOfTheMembersDoesNotContinueEvenWithMostVotersOfMeta() {
+        assertThat(survives(topology(5, "n1", "n2", "n3"), "n1", "n2")).isFalse();
     }
 
     @Test
-    void neitherHalfGoesOnIfBothHaveAsManyVotersOfMeta() {
-        assertThat(goesOn(topology(2, "n1", "n2"), "n1")).isFalse();
-        assertThat(goesOn(topology(2, "n1", "n2"), "n2")).isFalse();
+    void neitherHalfContinuesIfBothHaveAsManyVotersOfMeta() {
+        assertThat(survives(topology(2, "n1", "n2"), "n1")).isFalse();
+        assertThat(survives(topology(2, "n1", "n2"), "n2")).isFalse();
     }
 
     /** All nodes of the topology are members. */
-    private static boolean goesOn(Topology topology, String... here) {
+    private static boolean survives(Topology topology, String... here) {
         return DowningRule.hasQuorum(
                 set(here), topology.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet()), topology);
     }

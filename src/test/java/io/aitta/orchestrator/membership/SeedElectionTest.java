@@ -94,7 +94,7 @@ class SeedElectionTest {
     }
 
     @Test
-    void ofTwoClustersThatMeetThatOfTheLowerAddressGoesOn() {
+    void ofTwoClustersThatMeetThatOfTheLowerAddressContinues() {
         world.start(node("a", "x", "a", "a", "b"));
         world.start(node("b", "y", "b", "a", "b"));
         world.runFor(3);
@@ -107,7 +107,7 @@ class SeedElectionTest {
     @Test
     @Tag("seeded")
     void whoeverStartsWhenAndWhateverIsSlowThereIsOneCluster() {
-        for (int seed = 0; seed < Tier.seeds("aitta.forming.seeds", 200, 2_000); seed++) {
+        for (int seed = 0; seed < Tier.seeds("aitta.bootstrap.seeds", 200, 2_000); seed++) {
             var random = new Random(seed);
             var world = new World(random);
             int nodes = 2 + random.nextInt(5);

@@ -366,7 +366,7 @@ class ReconcilerTest {
     }
 
     @Test
-    void anotherReconcilerGoesOnWhereTheFirstOneStopped() {
+    void anotherReconcilerContinuesWhereTheFirstOneStopped() {
         begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4"));
         decide();

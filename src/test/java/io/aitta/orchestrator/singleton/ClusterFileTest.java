@@ -26,14 +26,14 @@ class ClusterFileTest {
 
     @Test
     void anEmptyDirectoryKnowsNothing() {
-        assertThat(new ClusterFile(dataDir).known()).isEmpty();
+        assertThat(new ClusterFile(dataDir).knownCluster()).isEmpty();
         assertThat(new ClusterFile(dataDir).cachedTopology()).isEmpty();
     }
 
     @Test
     void whatIsRememberedSurvivesARestart() {
         new ClusterFile(dataDir).remember(CLUSTER);
-        assertThat(new ClusterFile(dataDir).known()).contains(CLUSTER);
+        assertThat(new ClusterFile(dataDir).knownCluster()).contains(CLUSTER);
         assertThat(CLUSTER.metaMembers()).containsExactly(new NodeId("n1"), new NodeId("n2"));
         assertThat(dataDir).isDirectoryNotContaining(file -> file.toString().endsWith(".new"));
     }
@@ -51,7 +51,7 @@ class ClusterFileTest {
         file.remember(CLUSTER);
         var grown = new KnownCluster("c1", List.of(new MetaMember(new NodeId("n3"), "i3")));
         file.remember(grown);
-        assertThat(file.known()).contains(grown);
+        assertThat(file.knownCluster()).contains(grown);
         assertThatThrownBy(() -> file.remember(new KnownCluster("c2", grown.meta())))
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("c1")
@@ -67,7 +67,7 @@ class ClusterFileTest {
                 new Epoch(7),
                 List.of(new MetaMember(new NodeId("n2"), "i2", true), new MetaMember(new NodeId("n3"), "i3", false)));
         file.remember(moved);
-        assertThat(file.known()).contains(moved);
+        assertThat(file.knownCluster()).contains(moved);
         assertThat(HexFormat.of().formatHex(Files.readAllBytes(dataDir.resolve("cluster.bin"))))
                 .endsWith("0801120263311a080a026e32120269321a0a0a026e33120269331801" + "2007");
     }
@@ -79,11 +79,11 @@ class ClusterFileTest {
         byte[] bytes = Files.readAllBytes(dataDir.resolve("cluster.bin"));
         bytes[bytes.length - 1] ^= 1;
         Files.write(dataDir.resolve("cluster.bin"), bytes);
-        assertThatThrownBy(file::known)
+        assertThatThrownBy(file::knownCluster)
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("checksum");
         Files.write(dataDir.resolve("cluster.bin"), new byte[2]);
-        assertThatThrownBy(file::known)
+        assertThatThrownBy(file::knownCluster)
                 .isInstanceOf(IllegalStateException.class)
                 .hasMessageContaining("2 bytes");
     }

@@ -53,15 +53,15 @@ class ClusterJoinerTest {
                 ClusterJoiner.NAME);
         var cluster = Cluster.get(kit.system());
         String address = "127.0.0.1:" + cluster.selfMember().address().port().get();
-        var question = new ClusterJoiner.Greeting(new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404);
+        var greeting = new ClusterJoiner.Greeting(new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404);
         var joiner = start(List.of(), Optional.empty());
         responses.awaitAssert(
                 TIMEOUT, () -> assertThat(cluster.selfMember().status()).isEqualTo(MemberStatus.up()));
-        joiner.tell(question);
+        joiner.tell(greeting);
         assertThat(responses.receiveMessage(TIMEOUT).announcement().members()).isEqualTo(1);
 
         isRemoved = true;
-        joiner.tell(question);
+        joiner.tell(greeting);
         responses.expectNoMessage(Duration.ofMillis(300));
     }
 

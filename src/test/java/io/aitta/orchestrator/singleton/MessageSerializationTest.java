@@ -41,21 +41,21 @@ class MessageSerializationTest {
     @Test
     void messagesToTheOrchestratorRoundTrip() {
         var registrar = KIT.<RegistrarMessage>createTestProbe().getRef();
-        var asker = new OrchestratorMessage.Asking(
+        var requester = new OrchestratorMessage.RequestInfo(
                 "r", true, 100, KIT.<OrchestratorReply>createTestProbe().getRef());
         var node = OrchestratorTest.node("n1");
         survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), registrar));
         survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), registrar));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.CreateTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.DEFAULT), asker));
+                new AdminCommand.CreateTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.DEFAULT), requester));
         survives(new OrchestratorMessage.Change(
                 new AdminCommand.AlterTable(
                         "t", OptionalLong.of(5), Optional.of(TableOptions.Consistency.SESSION), OptionalInt.empty()),
-                asker));
+                requester));
         survives(new OrchestratorMessage.Change(
                 new AdminCommand.CreateTable("t", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT),
-                asker));
-        survives(new OrchestratorMessage.Change(new AdminCommand.DropTable("t"), asker));
+                requester));
+        survives(new OrchestratorMessage.Change(new AdminCommand.DropTable("t"), requester));
         survives(new OrchestratorMessage.ReportPrimaries(
                 List.of(new PrimaryReport(new PartitionId("t", 1, 2), new Primary(new Term(3), new NodeId("n1"))))));
         survives(new OrchestratorMessage.Stop());

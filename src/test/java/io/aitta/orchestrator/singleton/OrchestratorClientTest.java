@@ -63,7 +63,7 @@ class OrchestratorClientTest {
         var command = new AdminCommand.CreateTable("t", OptionalInt.of(3), OptionalInt.of(1), TableOptions.DEFAULT);
         var created =
                 client.submit(command, System.nanoTime() + limit.toNanos()).toCompletableFuture();
-        orchestrator.expectMessageClass(Change.class).asking().replyTo().tell(new Done(2, 0));
+        orchestrator.expectMessageClass(Change.class).request().replyTo().tell(new Done(2, 0));
         return created;
     }
 

@@ -73,7 +73,7 @@ class OrchestratorClusterTest {
         await(() -> assertThat(n2.welcomes).last().isEqualTo(n1.welcomes.get(n1.welcomes.size() - 1)));
         var welcome = n1.welcomes.get(n1.welcomes.size() - 1);
         // The node may know a later epoch by now.
-        assertThat(n1.clusterFile.known()).hasValueSatisfying(known -> {
+        assertThat(n1.clusterFile.knownCluster()).hasValueSatisfying(known -> {
             assertThat(known.clusterId()).isEqualTo(welcome.clusterId());
             assertThat(known.meta()).isEqualTo(welcome.meta());
         });
@@ -117,7 +117,7 @@ class OrchestratorClusterTest {
     }
 
     @Test
-    void whenTheOrchestratorsNodeDiesAnotherGoesOn() throws Exception {
+    void whenTheOrchestratorsNodeDiesAnotherContinues() throws Exception {
         TestNode n1 = start("n1", 1);
         join(n1);
         await(() -> assertThat(n1.view.current().epoch()).isEqualTo(new Epoch(1)));
@@ -207,7 +207,7 @@ class OrchestratorClusterTest {
     }
 
     @Test
-    void aNodeThatComesLaterGetsTheTopologyAndAStrangerIsRejected() throws Exception {
+    void aNodeThatComesLaterGetsTheTopologyAndOneOfAnotherClusterIsRejected() throws Exception {
         TestNode n1 = start("n1", 1);
         join(n1);
         await(() -> assertThat(n1.view.current().epoch()).isEqualTo(new Epoch(1)));
@@ -232,7 +232,7 @@ class OrchestratorClusterTest {
     }
 
     @Test
-    void aRestartedClusterGoesOnWhereItWas() throws Exception {
+    void aRestartedClusterContinuesWhereItWas() throws Exception {
         TestNode first = start("n1", 1);
         join(first);
         await(() -> assertThat(first.view.current().epoch()).isEqualTo(new Epoch(1)));

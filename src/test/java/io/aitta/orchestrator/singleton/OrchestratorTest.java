@@ -65,7 +65,7 @@ class OrchestratorTest {
     private final FakeMeta meta = new FakeMeta();
     private final FakeHealth health = new FakeHealth();
     private final TestProbe<RegistrarMessage> registrar = KIT.createTestProbe();
-    private final TestProbe<OrchestratorReply> asker = KIT.createTestProbe();
+    private final TestProbe<OrchestratorReply> requester = KIT.createTestProbe();
     private final FakeNodeAgents agents = new FakeNodeAgents();
     private ReconcilerLoop.Decider reconciling = (topology, nodes, unhealthy, capacity, reports, now, wall) -> IDLE;
     private int expectNodes = 1;
@@ -122,7 +122,7 @@ class OrchestratorTest {
         nextWelcomeOf(cluster);
         assertThat(current()).isEqualTo(before);
         second.tell(drop("users", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(4, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(4, 0));
     }
 
     @Test
@@ -135,9 +135,9 @@ class OrchestratorTest {
             first.tell(create("t", 1, OptionalInt.of(1), LONG));
             var created = awaitTable("t");
             report(first, created.partition(0), 1, "n1");
-            asker.expectMessageClass(Done.class, Duration.ofSeconds(5));
+            requester.expectMessageClass(Done.class, Duration.ofSeconds(5));
             first.tell(drop("t", LONG));
-            asker.expectMessageClass(Done.class, Duration.ofSeconds(5));
+            requester.expectMessageClass(Done.class, Duration.ofSeconds(5));
         }
         Topology last = current();
         assertThat(last.epoch().value()).isGreaterThan(64);
@@ -238,7 +238,7 @@ class OrchestratorTest {
         come(orchestrator, "n1");
         welcome();
         orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
-        Rejected rejection = asker.expectMessageClass(Rejected.class);
+        Rejected rejection = requester.expectMessageClass(Rejected.class);
         assertThat(rejection.reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
         assertThat(rejection.message()).contains("_meta");
         meta.setDown(false);
@@ -286,11 +286,11 @@ class OrchestratorTest {
     void rejectionsRaiseNoEpoch() {
         var orchestrator = bootstrapped();
         orchestrator.tell(create("default", 3, OptionalInt.of(1), LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
         orchestrator.tell(create("t", 3, OptionalInt.of(2), LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         orchestrator.tell(drop("_meta", LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
         assertThat(current().epoch()).isEqualTo(new Epoch(1));
     }
 
@@ -306,7 +306,7 @@ class OrchestratorTest {
                 .allMatch(partition -> partition.primary().isPresent());
         report(orchestrator, table.partition(0), 1, "n1");
         orchestrator.tell(drop("default", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(3, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(3, 0));
     }
 
     @Test
@@ -317,8 +317,8 @@ class OrchestratorTest {
         for (int i = 0; i < 4; i++) {
             orchestrator.tell(create("t" + i, 1, OptionalInt.of(1), LONG));
         }
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.OVERLOADED);
-        asker.expectNoMessage(Duration.ofMillis(100));
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.OVERLOADED);
+        requester.expectNoMessage(Duration.ofMillis(100));
         meta.arriveLate();
         assertThat(awaitEpoch(4).table("t3")).isEmpty();
     }
@@ -330,7 +330,7 @@ class OrchestratorTest {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.UNKNOWN_BUT_APPLIED);
         orchestrator.tell(drop("default", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
     }
 
@@ -339,7 +339,7 @@ class OrchestratorTest {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.UNKNOWN_AND_LOST, Fate.UNKNOWN_AND_LOST);
         orchestrator.tell(drop("default", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
     }
 
     @Test
@@ -347,7 +347,7 @@ class OrchestratorTest {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.UNKNOWN_AND_LATE, Fate.UNKNOWN_AND_LATE);
         orchestrator.tell(drop("default", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         meta.arriveLate();
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
         assertThat(created(orchestrator, "t", 1, OptionalInt.of(1))).isEqualTo(new Done(3, 0));
@@ -358,11 +358,11 @@ class OrchestratorTest {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.HELD);
         orchestrator.tell(drop("default", 200));
-        asker.expectMessageClass(Unknown.class);
+        requester.expectMessageClass(Unknown.class);
         meta.arriveLate();
         awaitEpoch(2);
         assertThat(current().table("default")).isEmpty();
-        asker.expectNoMessage(Duration.ofMillis(100));
+        requester.expectNoMessage(Duration.ofMillis(100));
     }
 
     @Test
@@ -370,10 +370,10 @@ class OrchestratorTest {
         var orchestrator = bootstrapped();
         meta.nextWrites(Fate.REJECTED, Fate.REJECTED);
         orchestrator.tell(drop("default", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         meta.setDown(true);
         orchestrator.tell(create("t", 1, OptionalInt.of(1), 300));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NO_QUORUM);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NO_QUORUM);
         meta.setDown(false);
         assertThat(stored().epoch()).isEqualTo(new Epoch(2));
     }
@@ -390,7 +390,7 @@ class OrchestratorTest {
         assertThat(created(fresh, "mine", 1, OptionalInt.of(1)).epoch()).isEqualTo(2);
 
         stale.tell(create("mine", 9, OptionalInt.of(1), LONG));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
         assertThat(created(stale, "other", 1, OptionalInt.of(1)).epoch()).isEqualTo(4);
         assertThat(stored().table("mine").orElseThrow().partitions()).isEqualTo(1);
         assertThat(stored().table("other")).isPresent();
@@ -410,7 +410,7 @@ class OrchestratorTest {
         come(fresh, "n1", cluster);
         nextWelcomeOf(cluster);
         fresh.tell(drop("default", LONG));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         KIT.stop(stale);
         meta.arriveLate();
         assertThat(stored().epoch())
@@ -465,7 +465,7 @@ class OrchestratorTest {
         meta.arriveLate();
         for (int i = 0; i < 3; i++) {
             second.tell(again(request));
-            assertThat(asker.expectMessageClass(Done.class, Duration.ofSeconds(5)))
+            assertThat(requester.expectMessageClass(Done.class, Duration.ofSeconds(5)))
                     .as("%s", death)
                     .isEqualTo(new Done(2, 0));
         }
@@ -489,20 +489,20 @@ class OrchestratorTest {
         });
         meta.arriveLate();
         report(orchestrator, awaitTable("t").partition(0), 1, "n1");
-        assertThat(List.of(asker.expectMessageClass(Done.class), asker.expectMessageClass(Done.class)))
+        assertThat(List.of(requester.expectMessageClass(Done.class), requester.expectMessageClass(Done.class)))
                 .containsExactlyInAnyOrder(new Done(2, 0), new Done(3, 0));
-        asker.expectNoMessage(Duration.ofMillis(200));
+        requester.expectNoMessage(Duration.ofMillis(200));
     }
 
     @Test
     void whatANewOrchestratorWouldRejectAnEarlierOneMayHaveDone() {
         var orchestrator = bootstrapped();
         orchestrator.tell(again(drop("absent", LONG)));
-        asker.expectMessageClass(Unknown.class);
+        requester.expectMessageClass(Unknown.class);
         orchestrator.tell(drop("default", LONG));
-        asker.expectMessageClass(Done.class);
+        requester.expectMessageClass(Done.class);
         orchestrator.tell(again(drop("absent", LONG)));
-        assertThat(asker.expectMessageClass(Rejected.class).reason())
+        assertThat(requester.expectMessageClass(Rejected.class).reason())
                 .as("an epoch of this one shuts out all that an earlier one began")
                 .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
     }
@@ -513,12 +513,12 @@ class OrchestratorTest {
     void anAdminCommandIsWrittenToTheTopologyOrRejectedIfInvalid() {
         var orchestrator = bootstrapped();
         orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n1"), 7)));
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(2, 0));
         assertThat(current().node(new NodeId("n1")).orElseThrow().weight()).isEqualTo(7);
         orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n9"), 7)));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         orchestrator.tell(submit(new AdminCommand.PreferPrimary("default", 99, new NodeId("n1"))));
-        assertThat(asker.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
+        assertThat(requester.expectMessageClass(Rejected.class).reason()).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
         assertThat(current().epoch()).isEqualTo(new Epoch(2));
     }
 
@@ -533,17 +533,17 @@ class OrchestratorTest {
         agents.leftovers.add(partition);
         var toN2 = new AdminCommand.MoveReplica(
                 "default", 0, Optional.empty(), Optional.of(new NodeId("n2")), false, OptionalLong.empty());
-        orchestrator.tell(new Change(toN2, asking(500)));
-        var late = asker.expectMessageClass(Rejected.class);
+        orchestrator.tell(new Change(toN2, requestInfo(500)));
+        var late = requester.expectMessageClass(Rejected.class);
         assertThat(late.reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
         assertThat(late.message()).contains("still removing the data of the replica that it held before");
 
         orchestrator.tell(submit(toN2));
-        asker.expectNoMessage(Duration.ofMillis(200));
+        requester.expectNoMessage(Duration.ofMillis(200));
         orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n1"), 7)));
-        assertThat(asker.expectMessageClass(Done.class)).as("others go on").isEqualTo(new Done(3, 0));
+        assertThat(requester.expectMessageClass(Done.class)).as("others continue").isEqualTo(new Done(3, 0));
         agents.leftovers.clear();
-        assertThat(asker.expectMessageClass(Done.class)).isEqualTo(new Done(4, 0));
+        assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(4, 0));
         assertThat(current().partition(partition).orElseThrow().isHeldBy(new NodeId("n2")))
                 .isTrue();
     }
@@ -556,7 +556,7 @@ class OrchestratorTest {
         awaitEpoch(2);
         health.without(FakeHealth.addressOf("n2"));
         orchestrator.tell(submit(new AdminCommand.RemoveNode(new NodeId("n2"), false)));
-        asker.expectMessageClass(Done.class);
+        requester.expectMessageClass(Done.class);
         assertThat(current().node(new NodeId("n2"))).isEmpty();
         come(orchestrator, "n2", cluster());
         assertThat(rejection().reason()).isEqualTo(Reason.NODE_REMOVED);
@@ -615,8 +615,8 @@ class OrchestratorTest {
             return null;
         });
         assertThat(agents.performed).containsOnly(told);
-        orchestrator.tell(new OrchestratorMessage.AskStatus(asker.getRef()));
-        assertThat(asker.expectMessageClass(OrchestratorReply.Status.class).movesPlanned())
+        orchestrator.tell(new OrchestratorMessage.AskStatus(requester.getRef()));
+        assertThat(requester.expectMessageClass(OrchestratorReply.Status.class).movesPlanned())
                 .hasValue(4);
     }
 
@@ -635,7 +635,7 @@ class OrchestratorTest {
             return null;
         });
         orchestrator.tell(new OrchestratorMessage.NodesChanged());
-        asker.expectNoMessage(Duration.ofMillis(400));
+        requester.expectNoMessage(Duration.ofMillis(400));
         assertThat(agents.asked).as("while it has not responded").hasSize(1);
         held.complete(List.of(metaReport()));
         registrar.awaitAssert(() -> {
@@ -646,7 +646,7 @@ class OrchestratorTest {
         orchestrator.tell(new OrchestratorMessage.NodesChanged());
         registrar.awaitAssert(() -> {
             int before = decisions.get();
-            asker.expectNoMessage(Duration.ofMillis(300));
+            requester.expectNoMessage(Duration.ofMillis(300));
             assertThat(decisions.get()).isEqualTo(before);
             return null;
         });
@@ -702,11 +702,11 @@ class OrchestratorTest {
         agents.follow(metaReport());
         var orchestrator = bootstrapped();
         orchestrator.tell(drop("default", LONG));
-        asker.expectMessageClass(Done.class);
+        requester.expectMessageClass(Done.class);
         report(orchestrator, PartitionId.META, 3, "n1");
         come(orchestrator, "n2");
         awaitEpoch(4);
-        asker.expectNoMessage(Duration.ofMillis(500));
+        requester.expectNoMessage(Duration.ofMillis(500));
         assertThat(meta().replicas()).as("two would be worse than one").hasSize(1);
         come(orchestrator, "n3");
         registrar.awaitAssert(Duration.ofSeconds(20), () -> {
@@ -871,7 +871,7 @@ class OrchestratorTest {
     private Change create(String name, int partitions, OptionalInt replicas, long millis) {
         return new Change(
                 new AdminCommand.CreateTable(name, OptionalInt.of(partitions), replicas, TableOptions.DEFAULT),
-                asking(millis));
+                requestInfo(millis));
     }
 
     /**
@@ -890,27 +890,27 @@ class OrchestratorTest {
                     .allMatch(partition -> partition.primary().isPresent());
             return null;
         });
-        return asker.expectMessageClass(Done.class, Duration.ofSeconds(5));
+        return requester.expectMessageClass(Done.class, Duration.ofSeconds(5));
     }
 
     private Change drop(String name, long millis) {
-        return new Change(new AdminCommand.DropTable(name), asking(millis));
+        return new Change(new AdminCommand.DropTable(name), requestInfo(millis));
     }
 
     private Change submit(AdminCommand command) {
-        return new Change(command, asking(LONG));
+        return new Change(command, requestInfo(LONG));
     }
 
     private static Change again(Change sent) {
-        return new Change(sent.command(), repeated(sent.asking()));
+        return new Change(sent.command(), repeated(sent.request()));
     }
 
-    private static OrchestratorMessage.Asking repeated(OrchestratorMessage.Asking asking) {
-        return new OrchestratorMessage.Asking(asking.requestId(), true, LONG, asking.replyTo());
+    private static OrchestratorMessage.RequestInfo repeated(OrchestratorMessage.RequestInfo request) {
+        return new OrchestratorMessage.RequestInfo(request.requestId(), true, LONG, request.replyTo());
     }
 
-    private OrchestratorMessage.Asking asking(long millis) {
-        return new OrchestratorMessage.Asking(UUID.randomUUID().toString(), false, millis, asker.getRef());
+    private OrchestratorMessage.RequestInfo requestInfo(long millis) {
+        return new OrchestratorMessage.RequestInfo(UUID.randomUUID().toString(), false, millis, requester.getRef());
     }
 
     private static void report(

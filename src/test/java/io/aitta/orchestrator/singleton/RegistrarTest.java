@@ -57,7 +57,7 @@ class RegistrarTest {
         awaitTold(3);
         var grown = new KnownCluster("c", new Epoch(3), List.of(member("n1", true), member("n2", false)));
         assertThat(told.get(2)).isEqualTo(grown);
-        assertThat(new ClusterFile(dataDir).known()).contains(grown);
+        assertThat(new ClusterFile(dataDir).knownCluster()).contains(grown);
         registrar.tell(new RegistrarMessage.Welcome(new KnownCluster("c", List.of(member("n1", true)))));
         registrar.tell(new RegistrarMessage.SayHello());
         assertThat(hello().known()).as("what is older is no news").contains(grown);
@@ -75,7 +75,7 @@ class RegistrarTest {
         view.offer(topology(3, "n1"));
         view.offer(topology(7, "n1"));
         awaitTold(3);
-        assertThat(new ClusterFile(dataDir).known())
+        assertThat(new ClusterFile(dataDir).knownCluster())
                 .contains(new KnownCluster("c", new Epoch(7), List.of(member("n1", true))));
     }
 
@@ -86,7 +86,7 @@ class RegistrarTest {
         view.offer(topology(3, "n1"));
         registrar.tell(new RegistrarMessage.SayHello());
         assertThat(hello().known()).isEmpty();
-        assertThat(new ClusterFile(dataDir).known()).isEmpty();
+        assertThat(new ClusterFile(dataDir).knownCluster()).isEmpty();
     }
 
     @Test
@@ -125,7 +125,7 @@ class RegistrarTest {
         assertThat(told).isEmpty();
         Files.delete(obstacle);
         awaitTold(1);
-        assertThat(new ClusterFile(dataDir).known()).contains(cluster);
+        assertThat(new ClusterFile(dataDir).knownCluster()).contains(cluster);
         assertThat(rejections).isEmpty();
     }
 

@@ -207,7 +207,7 @@ class NodeAgentsTest {
         n1.review();
         n2.review();
 
-        ordered(new ReplicaCommand.AddLearner(P, N2, report(P).term(), N1));
+        perform(new ReplicaCommand.AddLearner(P, N2, report(P).term(), N1));
         n1.await(
                 "caught up",
                 () -> report(P).peers().get(N1).caughtUp() && report(P).settled());
@@ -217,11 +217,11 @@ class NodeAgentsTest {
                         LIMIT)))
                 .extracting(Declined::message)
                 .containsExactly("n1 belongs to the group already");
-        ordered(new ReplicaCommand.Promote(P, N2, report(P).term(), N1));
+        perform(new ReplicaCommand.Promote(P, N2, report(P).term(), N1));
         n1.await(
                 "promoted",
                 () -> report(P).membership().isVoter(N1) && report(P).settled());
-        ordered(new ReplicaCommand.Transfer(P, N2, report(P).term(), N1));
+        perform(new ReplicaCommand.Transfer(P, N2, report(P).term(), N1));
         n1.await("transferred", () -> n1.isPrimary(P));
 
         var mine = join(n1.agents.reports(N1, List.of(P), LIMIT)).get(0);
@@ -235,7 +235,7 @@ class NodeAgentsTest {
         return join(n1.agents.reports(N2, List.of(partition), LIMIT)).get(0);
     }
 
-    private static void ordered(ReplicaCommand command) {
+    private static void perform(ReplicaCommand command) {
         assertThat(join(n1.agents.perform(N2, List.of(command), LIMIT))).isEmpty();
     }
 

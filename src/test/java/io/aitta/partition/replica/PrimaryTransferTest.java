@@ -66,10 +66,10 @@ class PrimaryTransferTest {
         });
 
         var applying = new Semaphore(0);
-        var goOn = new Semaphore(0);
+        var proceed = new Semaphore(0);
         replica.appliedListeners().add(entry -> {
             applying.release();
-            goOn.acquireUninterruptibly();
+            proceed.acquireUninterruptibly();
         });
         writeAtOnce(old, "first");
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
@@ -78,10 +78,10 @@ class PrimaryTransferTest {
         var second = Batches.encode(replica.nowMillis(), List.of(set("second")));
         replica.log.tell(new ReplicaLog.Propose(second, List.of()));
         replica.decide(new Input.TransferPrimary(Optional.empty()));
-        goOn.release();
+        proceed.release();
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
         var readMeanwhile = replica.read(FakeStore.gets("k"), ReadLevel.STRONG);
-        goOn.release(1_000);
+        proceed.release(1_000);
         assertThat(readMeanwhile).isEmpty();
 
         old.await("the role is the other's", () -> next.isPrimary(PARTITION));

@@ -129,10 +129,10 @@ class ReplicaHostTest {
         give(P, n1);
         n2.await("removed", () -> !hasAnythingOf(n2, P));
 
-        var asker = n1.kit.<Replica.Response>createTestProbe();
+        var requester = n1.kit.<Replica.Response>createTestProbe();
         var operation = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
-        n1.entities.of(P, Statuses.N2).tell(Requests.write(7, 0, false, 10_000, asker.getRef(), 0, List.of(operation)));
-        var written = asker.expectMessageClass(Replica.Written.class);
+        n1.entities.of(P, Statuses.N2).tell(Requests.write(7, 0, false, 10_000, requester.getRef(), 0, List.of(operation)));
+        var written = requester.expectMessageClass(Replica.Written.class);
         assertThat(written.outcomes().get(0).group()).isEqualTo(7);
     }
 
@@ -142,13 +142,13 @@ class ReplicaHostTest {
         n1.await("primary", () -> n1.isPrimary(P));
         give(P, n1, n2);
         n2.await("begun", () -> n2.replicas.get(P) != null);
-        var asker = n1.kit.<Replica.Response>createTestProbe();
+        var requester = n1.kit.<Replica.Response>createTestProbe();
         n1.entities
                 .of(P, Statuses.N2)
-                .tell(Requests.read(ReadLevel.STRONG, 10_000, asker.getRef(), 7, 0, FakeStore.gets("k")));
-        asker.expectNoMessage(Duration.ofMillis(200));
+                .tell(Requests.read(ReadLevel.STRONG, 10_000, requester.getRef(), 7, 0, FakeStore.gets("k")));
+        requester.expectNoMessage(Duration.ofMillis(200));
         assignments.primaries.put(P, Statuses.N1);
-        asker.expectMessageClass(Replica.ReadValues.class);
+        requester.expectMessageClass(Replica.ReadValues.class);
     }
 
     /** The sender has a newer topology than the one that the node has acted on. */
@@ -156,27 +156,27 @@ class ReplicaHostTest {
     void requestsWaitForAReplicaThatHasNotStarted() {
         var fresh = new PartitionId("r", 5, 0);
         assignments.ahead.put(fresh, List.of(Statuses.N2));
-        var asker = n1.kit.<Replica.Response>createTestProbe();
+        var requester = n1.kit.<Replica.Response>createTestProbe();
         var operation = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
         n1.entities
                 .of(fresh, Statuses.N2)
-                .tell(Requests.write(7, 0, false, 10_000, asker.getRef(), 0, List.of(operation)));
-        asker.expectNoMessage(Duration.ofMillis(100));
+                .tell(Requests.write(7, 0, false, 10_000, requester.getRef(), 0, List.of(operation)));
+        requester.expectNoMessage(Duration.ofMillis(100));
         assignments.found(fresh, Statuses.N2);
         n2.review();
-        asker.expectMessageClass(Replica.Written.class);
+        requester.expectMessageClass(Replica.Written.class);
     }
 
     @Test
     void requestsWaitingForAReplicaToStartAreRejectedAtTheirDeadline() {
         var fresh = new PartitionId("r", 5, 0);
         assignments.ahead.put(fresh, List.of(Statuses.N2));
-        var asker = n1.kit.<Replica.Response>createTestProbe();
+        var requester = n1.kit.<Replica.Response>createTestProbe();
         var operations = List.of(Operations.delete(ByteString.copyFromUtf8("k"), null));
         var absent = n1.entities.of(fresh, Statuses.N2);
-        absent.tell(Requests.write(1, 0, false, 30_000, asker.getRef(), 0, operations));
-        absent.tell(Requests.write(2, 0, false, 200, asker.getRef(), 0, operations));
-        var late = asker.expectMessageClass(Replica.Settled.class, Duration.ofSeconds(20));
+        absent.tell(Requests.write(1, 0, false, 30_000, requester.getRef(), 0, operations));
+        absent.tell(Requests.write(2, 0, false, 200, requester.getRef(), 0, operations));
+        var late = requester.expectMessageClass(Replica.Settled.class, Duration.ofSeconds(20));
         assertThat(late.ranges()).containsExactly(new Replica.Range(2, 0, 1));
         assertThat(((Rejection) late.response()).reason()).isEqualTo(ErrorReason.NO_PRIMARY);
     }

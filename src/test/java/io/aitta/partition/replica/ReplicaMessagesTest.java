@@ -41,7 +41,7 @@ class ReplicaMessagesTest {
     private static final byte[] A = {1, 2, 3};
     private static final byte[] B = {};
 
-    private final ActorRef<Replica.Response> asker =
+    private final ActorRef<Replica.Response> requester =
             KIT.<Replica.Response>createTestProbe().getRef();
 
     @AfterAll
@@ -51,12 +51,12 @@ class ReplicaMessagesTest {
 
     @Test
     void requestsSurviveSerialization() {
-        survives(Requests.write(Long.MAX_VALUE, 7, true, 5_000, asker, 3, List.of(A, B)));
-        survives(Requests.write(1, 0, false, 0, asker, 0, List.of(A)));
-        survives(Requests.read(ReadLevel.STRONG, 5_000, asker, 9, 1, gets("a", "")));
-        survives(Requests.read(ReadLevel.EVENTUAL, -1, asker, 9, 1, List.of()));
-        survives(Requests.read(new ReadLevel.Session(17), 5_000, asker, 9, 0, gets("a")));
-        survives(Requests.read(new ReadLevel.Eventual(250), 5_000, asker, 9, 0, gets("a")));
+        survives(Requests.write(Long.MAX_VALUE, 7, true, 5_000, requester, 3, List.of(A, B)));
+        survives(Requests.write(1, 0, false, 0, requester, 0, List.of(A)));
+        survives(Requests.read(ReadLevel.STRONG, 5_000, requester, 9, 1, gets("a", "")));
+        survives(Requests.read(ReadLevel.EVENTUAL, -1, requester, 9, 1, List.of()));
+        survives(Requests.read(new ReadLevel.Session(17), 5_000, requester, 9, 0, gets("a")));
+        survives(Requests.read(new ReadLevel.Eventual(250), 5_000, requester, 9, 0, gets("a")));
     }
 
     @Test
@@ -93,7 +93,7 @@ class ReplicaMessagesTest {
     void aDeadlineIsSentAsTheTimeThatIsLeft() throws IOException {
         long before = System.nanoTime();
         long hour = TimeUnit.HOURS.toNanos(1);
-        var write = new Replica.Write(1, 0, false, before, before + hour, asker, 0, List.of(A));
+        var write = new Replica.Write(1, 0, false, before, before + hour, requester, 0, List.of(A));
         var sent = new CBORMapper().readTree(bytesOf(write));
         long passed = System.nanoTime() - before;
         assertThat(sent.get("deadlineNanos").asLong()).isBetween(hour - passed, hour);

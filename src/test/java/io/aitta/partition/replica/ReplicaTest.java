@@ -73,9 +73,9 @@ class ReplicaTest {
     private final CountDownLatch hanging = new CountDownLatch(1);
 
     private final TestProbe<Sent> transport = KIT.createTestProbe();
-    private final TestProbe<Replica.Command> passedOn = KIT.createTestProbe();
+    private final TestProbe<Replica.Command> forwarded = KIT.createTestProbe();
     private final TestProbe<ActorRef<Replica.Command>> passivated = KIT.createTestProbe();
-    private final TestProbe<Replica.Response> asker = KIT.createTestProbe();
+    private final TestProbe<Replica.Response> requester = KIT.createTestProbe();
     private ActorRef<Replica.Command> front;
     private LocalReplica local;
     private InFlightWrites inFlight;
@@ -124,7 +124,7 @@ class ReplicaTest {
                 },
                 null,
                 placements,
-                (partition, node) -> passedOn.getRef()::tell,
+                (partition, node) -> forwarded.getRef()::tell,
                 new RaftTransport(
                         N1, replicas, Set::of, (to, batch) -> transport.getRef().tell(new Sent(to, batch.envelopes()))),
                 (partition, term) -> {},
@@ -192,10 +192,10 @@ class ReplicaTest {
         write(1, false);
         // The log reports the new primary before it returns the writes that it did not take.
         becomes(Statuses.secondaryOf(N2, 1));
-        passedOn.expectNoMessage(Duration.ofMillis(60));
+        forwarded.expectNoMessage(Duration.ofMillis(60));
         front.tell(new Replica.Returned(runs, Effect.Reason.NOT_PRIMARY, "not primary"));
-        assertThat(passedOn.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
-        var second = passedOn.expectMessageClass(Replica.Write.class);
+        assertThat(forwarded.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
+        var second = forwarded.expectMessageClass(Replica.Write.class);
         assertThat(second.group()).isEqualTo(2);
         assertThat(second.hops()).isEqualTo(1);
     }
@@ -220,7 +220,7 @@ class ReplicaTest {
                 Operations.delete(key, null),
                 Operations.set(key, key, null),
                 Operations.deleteRange(KeySpan.ALL, null));
-        front.tell(Requests.write(1, 0, false, 30_000, asker.getRef(), 0, operations));
+        front.tell(Requests.write(1, 0, false, 30_000, requester.getRef(), 0, operations));
         var rejected = rejectionOf(new Replica.Range(1, 1, 1));
         assertThat(rejected.reason()).isEqualTo(ErrorReason.DISK_FULL);
         assertThat(rejected.message()).contains("node n3", "Delete data");
@@ -228,7 +228,7 @@ class ReplicaTest {
 
         replicas.disks().heard(N3, DiskSpace.ENOUGH);
         front.tell(Replica.Signal.BATCH_APPENDED);
-        front.tell(Requests.write(2, 0, false, 30_000, asker.getRef(), 0, operations));
+        front.tell(Requests.write(2, 0, false, 30_000, requester.getRef(), 0, operations));
         assertThat(proposed()).containsExactly("2/0", "2/1", "2/2");
     }
 
@@ -257,20 +257,20 @@ class ReplicaTest {
         becomes(Statuses.primary(N1, 1));
         write(1, false);
         propose();
-        front.tell(Requests.write(9, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
+        front.tell(Requests.write(9, 0, false, 30, requester.getRef(), 0, List.of(new byte[1])));
         assertThat(rejection().reason()).isEqualTo(ErrorReason.DEADLINE_EXCEEDED);
     }
 
     @Test
     void requestsThatFindNoPrimaryInTimeAreRejected() {
-        front.tell(Requests.write(1, 0, false, 30, asker.getRef(), 0, List.of(new byte[1])));
+        front.tell(Requests.write(1, 0, false, 30, requester.getRef(), 0, List.of(new byte[1])));
         assertThat(rejection().reason()).isEqualTo(ErrorReason.NO_PRIMARY);
     }
 
     @Test
     void requestsForwardedTooOftenAreRejected() {
         becomes(Statuses.secondaryOf(N2, 1));
-        front.tell(Requests.write(1, 0, false, 5_000, asker.getRef(), 16, List.of(new byte[1])));
+        front.tell(Requests.write(1, 0, false, 5_000, requester.getRef(), 16, List.of(new byte[1])));
         assertThat(rejection().message()).contains("forwarded 16 times");
     }
 
@@ -293,11 +293,11 @@ class ReplicaTest {
         local.transferSinceNanos = System.nanoTime();
         write(2, false);
         read(ReadLevel.STRONG);
-        passedOn.expectNoMessage(Duration.ofMillis(60));
+        forwarded.expectNoMessage(Duration.ofMillis(60));
         becomes(Statuses.secondaryOf(N2, 1));
-        assertThat(passedOn.expectMessageClass(Replica.Write.class).operations())
+        assertThat(forwarded.expectMessageClass(Replica.Write.class).operations())
                 .hasSize(2);
-        passedOn.expectMessageClass(Replica.Read.class);
+        forwarded.expectMessageClass(Replica.Read.class);
         KIT.createTestProbe().awaitAssert(() -> {
             assertThat(List.copyOf(replicas.primaryTransfers())).hasSize(1);
             return null;
@@ -306,7 +306,7 @@ class ReplicaTest {
                 .isBetween(Duration.ofMillis(60), Duration.ofSeconds(20));
         // Later writes are forwarded, too.
         write(1, false);
-        passedOn.expectMessageClass(Replica.Write.class);
+        forwarded.expectMessageClass(Replica.Write.class);
     }
 
     @Test
@@ -323,7 +323,7 @@ class ReplicaTest {
         becomes(Statuses.secondaryOf(N2, 1));
         write(1, false);
         front.tell(Replica.Signal.BATCH_APPENDED);
-        passedOn.expectMessageClass(Replica.Write.class);
+        forwarded.expectMessageClass(Replica.Write.class);
         assertThat(List.copyOf(replicas.primaryTransfers())).isEmpty();
     }
 
@@ -332,8 +332,8 @@ class ReplicaTest {
         becomes(Statuses.secondaryOf(N2, 10));
         read(new ReadLevel.Session(10));
         front.tell(Replica.Signal.STOP);
-        passedOn.expectMessageClass(Replica.Read.class);
-        asker.expectNoMessage(Duration.ofMillis(20));
+        forwarded.expectMessageClass(Replica.Read.class);
+        requester.expectNoMessage(Duration.ofMillis(20));
     }
 
     @Test
@@ -342,11 +342,11 @@ class ReplicaTest {
         long before = System.nanoTime();
         front.tell(Replica.Signal.RETIRE);
         write(1, false);
-        passedOn.expectMessageClass(Replica.Write.class);
+        forwarded.expectMessageClass(Replica.Write.class);
         assertThat(passivated.receiveMessage()).isEqualTo(front);
         assertThat(Duration.ofNanos(System.nanoTime() - before)).isGreaterThanOrEqualTo(Duration.ofMillis(200));
         write(1, false);
-        passedOn.expectMessageClass(Replica.Write.class);
+        forwarded.expectMessageClass(Replica.Write.class);
         front.tell(Replica.Signal.STOP);
         log.expectTerminated(front);
     }
@@ -381,15 +381,15 @@ class ReplicaTest {
         propose();
         becomes(Statuses.secondaryOf(N2, 1));
         front.tell(Replica.Signal.STOP);
-        assertThat(passedOn.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
+        assertThat(forwarded.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
     }
 
     @Test
     void requestsForwardedBackAndForthPauseBeforeTheNextHop() {
         becomes(Statuses.secondaryOf(N2, 1));
         long before = System.nanoTime();
-        front.tell(Requests.write(1, 0, false, 5_000, asker.getRef(), 3, List.of(new byte[1])));
-        assertThat(passedOn.expectMessageClass(Replica.Write.class).hops()).isEqualTo(4);
+        front.tell(Requests.write(1, 0, false, 5_000, requester.getRef(), 3, List.of(new byte[1])));
+        assertThat(forwarded.expectMessageClass(Replica.Write.class).hops()).isEqualTo(4);
         assertThat(Duration.ofNanos(System.nanoTime() - before)).isGreaterThan(Duration.ofMillis(10));
     }
 
@@ -420,9 +420,9 @@ class ReplicaTest {
         write(1, false);
         propose();
         failLog();
-        assertThat(passedOn.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
+        assertThat(forwarded.expectMessageClass(Replica.Write.class).group()).isEqualTo(1);
         read(ReadLevel.STRONG);
-        passedOn.expectMessageClass(Replica.Read.class);
+        forwarded.expectMessageClass(Replica.Read.class);
     }
 
     @Test
@@ -430,9 +430,9 @@ class ReplicaTest {
         reachable = Set.of(N2, N3);
         placements.primary = Optional.of(N1);
         write(1, false);
-        passedOn.expectNoMessage(Duration.ofMillis(60));
+        forwarded.expectNoMessage(Duration.ofMillis(60));
         placements.primary = Optional.of(N2);
-        passedOn.expectMessageClass(Replica.Write.class);
+        forwarded.expectMessageClass(Replica.Write.class);
     }
 
     /** The node may stay up for some seconds. Without this message, its peers would wait for it. */
@@ -461,7 +461,7 @@ class ReplicaTest {
         }
         // This read is served at once, when the replica has handled everything before it.
         read(ReadLevel.EVENTUAL);
-        asker.expectMessageClass(Replica.ReadValues.class);
+        requester.expectMessageClass(Replica.ReadValues.class);
         local.log.tell(MARK);
         long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - before);
         int asked = 0;
@@ -506,15 +506,15 @@ class ReplicaTest {
         read(new ReadLevel.Session(10));
         store.reach(10);
         front.tell(Replica.Signal.LOG_PROGRESSED);
-        assertThat(asker.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
-        passedOn.expectNoMessage(Duration.ZERO);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
+        forwarded.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void aSessionReadThatWaitsTooLongIsForwardedToThePrimary() {
         becomes(Statuses.secondaryOf(N2, 10));
         read(new ReadLevel.Session(10));
-        var read = passedOn.expectMessageClass(Replica.Read.class);
+        var read = forwarded.expectMessageClass(Replica.Read.class);
         assertThat(read.level()).isEqualTo(new ReadLevel.Session(10));
         assertThat(read.hops()).isEqualTo(1);
     }
@@ -525,10 +525,10 @@ class ReplicaTest {
         store.reach(9);
         becomes(Statuses.primary(N1, 10));
         read(new ReadLevel.Session(10));
-        asker.expectNoMessage(Duration.ofMillis(50));
+        requester.expectNoMessage(Duration.ofMillis(50));
         store.reach(10);
         front.tell(Replica.Signal.LOG_PROGRESSED);
-        assertThat(asker.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
     }
 
     @Test
@@ -536,7 +536,7 @@ class ReplicaTest {
         store.reach(3);
         becomes(Statuses.primary(N1, 3));
         read(new ReadLevel.Session(1_000));
-        assertThat(asker.expectMessageClass(Replica.ReadValues.class).strong()).isTrue();
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong()).isTrue();
     }
 
     private static Status lapsed() {
@@ -565,21 +565,21 @@ class ReplicaTest {
                         ? org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes.complete()
                         : org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes.continueAndIgnore());
         becomes(Statuses.primary(N1, 3));
-        assertThat(asker.expectMessageClass(Replica.ReadValues.class).strong()).isTrue();
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong()).isTrue();
     }
 
     @Test
     void aBoundedReadWithoutLocalEvidenceIsForwardedToThePrimary() {
         becomes(Statuses.secondaryOf(N3, 3));
         read(new ReadLevel.Eventual(100));
-        assertThat(passedOn.expectMessageClass(Replica.Read.class).level()).isEqualTo(new ReadLevel.Eventual(100));
+        assertThat(forwarded.expectMessageClass(Replica.Read.class).level()).isEqualTo(new ReadLevel.Eventual(100));
     }
 
     @Test
     void withoutABoundTheAppliedStateIsServed() {
         store.reach(2);
         read(ReadLevel.EVENTUAL);
-        assertThat(asker.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(2);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(2);
     }
 
     @Test
@@ -598,9 +598,9 @@ class ReplicaTest {
                 Term.ZERO,
                 Membership.NONE));
         read(ReadLevel.EVENTUAL);
-        passedOn.expectMessageClass(Replica.Read.class);
+        forwarded.expectMessageClass(Replica.Read.class);
         read(new ReadLevel.Session(0));
-        passedOn.expectMessageClass(Replica.Read.class);
+        forwarded.expectMessageClass(Replica.Read.class);
     }
 
     @Test
@@ -634,11 +634,11 @@ class ReplicaTest {
     }
 
     private Rejection rejection() {
-        return (Rejection) asker.expectMessageClass(Replica.Settled.class).response();
+        return (Rejection) requester.expectMessageClass(Replica.Settled.class).response();
     }
 
     private Rejection rejectionOf(Replica.Range range) {
-        var settled = asker.expectMessageClass(Replica.Settled.class);
+        var settled = requester.expectMessageClass(Replica.Settled.class);
         assertThat(settled.ranges()).containsExactly(range);
         return (Rejection) settled.response();
     }
@@ -660,7 +660,7 @@ class ReplicaTest {
         write(2, false);
         read(ReadLevel.STRONG);
         // This gives the replica time to receive both requests.
-        asker.expectNoMessage(Duration.ofMillis(20));
+        requester.expectNoMessage(Duration.ofMillis(20));
         KIT.stop(front);
         assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
         assertThat(rejection().reason()).isEqualTo(ErrorReason.STOPPING);
@@ -707,11 +707,11 @@ class ReplicaTest {
 
     private void write(int operations, boolean fast) {
         var all = IntStream.range(0, operations).mapToObj(i -> new byte[1]).toList();
-        front.tell(Requests.write(++lastGroup, 0, fast, 30_000, asker.getRef(), 0, all));
+        front.tell(Requests.write(++lastGroup, 0, fast, 30_000, requester.getRef(), 0, all));
     }
 
     private void read(ReadLevel level) {
-        front.tell(Requests.read(level, 30_000, asker.getRef(), 77, 0, FakeStore.gets("k")));
+        front.tell(Requests.read(level, 30_000, requester.getRef(), 77, 0, FakeStore.gets("k")));
     }
 
     private ReplicaLog.Propose propose() {

@@ -3,7 +3,7 @@ package io.aitta.partition.replica;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.SizeLimits;
-import io.aitta.history.Answer;
+import io.aitta.history.Response;
 import io.aitta.history.Operation;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
@@ -46,13 +46,13 @@ final class ShellClient {
         this.world = world;
     }
 
-    void goOn() {
+    void resume() {
         world.time.after(world.random.nextLong(20 * MILLI), () -> {
             if (isStopped) {
                 return;
             }
             if (!node.isUp()) {
-                goOn();
+                resume();
                 return;
             }
             asked = node.process().get();
@@ -73,7 +73,7 @@ final class ShellClient {
             }
             if (process.virtual.isEnded()) {
                 waiting.clear();
-                goOn();
+                resume();
             } else {
                 lookAfter(process);
             }
@@ -114,8 +114,8 @@ final class ShellClient {
                         ok(
                                 call,
                                 values.value(0)
-                                        .map(value -> Answer.value(nameOf(value.bytes())))
-                                        .orElseGet(Answer::absent));
+                                        .map(value -> Response.value(nameOf(value.bytes())))
+                                        .orElseGet(Response::absent));
                     } else {
                         rejected(call, (Rejection) response);
                     }
@@ -150,7 +150,7 @@ final class ShellClient {
 
     private void responded(int call, WriteReply response) {
         if (response instanceof WriteReply.Done done) {
-            ok(call, toAnswer(done));
+            ok(call, toResponse(done));
         } else if (response instanceof Rejection rejected) {
             rejected(call, rejected);
         } else {
@@ -162,13 +162,13 @@ final class ShellClient {
         }
     }
 
-    private static Answer toAnswer(WriteReply.Done done) {
+    private static Response toResponse(WriteReply.Done done) {
         try {
             var outcome = Outcome.parseFrom(done.outcome());
             return switch (outcome.getKindCase()) {
-                case SET -> Answer.NOTHING;
+                case SET -> Response.NOTHING;
                 case INCREMENT ->
-                    Answer.value(Long.toString(outcome.getIncrement().getValue()));
+                    Response.value(Long.toString(outcome.getIncrement().getValue()));
                 default -> throw new AssertionError(outcome);
             };
         } catch (InvalidProtocolBufferException e) {
@@ -207,11 +207,11 @@ final class ShellClient {
             throw world.failed("call " + call + " of " + name + " was completed twice, or too late");
         }
         if (waiting.isEmpty()) {
-            goOn();
+            resume();
         }
     }
 
-    private void ok(int call, Answer response) {
+    private void ok(int call, Response response) {
         successes++;
         world.history.ok(call, response);
         end(call);

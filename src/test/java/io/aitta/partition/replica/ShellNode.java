@@ -282,14 +282,14 @@ final class ShellNode {
             var ref = home.process() == this
                     ? home.ref()
                     : standIns.computeIfAbsent(home.ref(), actor -> {
-                        ActorRef<Object> made = Adapter.spawnAnonymous(system, passOn(home));
+                        ActorRef<Object> made = Adapter.spawnAnonymous(system, forward(home));
                         homes.put(made, home);
                         return made;
                     });
             return ref.narrow();
         }
 
-        private Behavior<Object> passOn(Home home) {
+        private Behavior<Object> forward(Home home) {
             return Behaviors.receiveMessage(message -> {
                 boolean isLost = world.planted == ShellBug.RESPONSES_LOST && world.random.nextInt(500) == 0;
                 world.send(this, home.process().node().id, there -> {

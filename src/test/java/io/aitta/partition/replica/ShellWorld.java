@@ -51,7 +51,7 @@ final class ShellWorld implements AutoCloseable {
     private final Consumer<String> trace;
     private AssertionError failure;
     private boolean isQuiet;
-    private long pieces;
+    private long tasks;
 
     ShellWorld(long seed, ShellBug planted, Path directory, Consumer<String> trace) {
         this.planted = planted;
@@ -73,14 +73,14 @@ final class ShellWorld implements AutoCloseable {
             for (int i = 1; i <= 2; i++) {
                 var client = new ShellClient(node.id + "/" + i, node, this);
                 clients.add(client);
-                client.goOn();
+                client.resume();
             }
         }
         new ShellTrouble(this, List.copyOf(nodes.values())).begin();
         until(TROUBLE);
         stopFaults();
         until(TROUBLE + RECOVERY);
-        trace("%d calls until now, %d pieces of work", history.calls().size(), pieces);
+        trace("%d calls until now, %d tasks", history.calls().size(), tasks);
         clients.forEach(ShellClient::expectSuccess);
         until(TROUBLE + RECOVERY + QUIET_PHASE);
         clients.forEach(ShellClient::stop);
@@ -101,13 +101,13 @@ final class ShellWorld implements AutoCloseable {
                     .filter(process -> process.virtual.isReady())
                     .toList();
             if (ready.isEmpty()) {
-                time.goOn();
+                time.resume();
             } else {
                 time.pass(1 + random.nextInt(20_000));
                 var process = ready.get(random.nextInt(ready.size()));
                 if (process.virtual.isReady()) {
                     process.virtual.work();
-                    pieces++;
+                    tasks++;
                 }
             }
             if (failure != null) {

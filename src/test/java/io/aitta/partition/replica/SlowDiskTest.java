@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Real replicas on disks that are slow or hang: writes go on or are rejected with the reason, and everything recovers.
+ * Real replicas on disks that are slow or hang: writes continue or are rejected with the reason, and everything recovers.
  */
 @Timeout(120)
 @Tag("slow")

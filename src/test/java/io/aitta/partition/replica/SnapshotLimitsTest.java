@@ -35,17 +35,17 @@ class SnapshotLimitsTest {
         var limits = new SnapshotLimits(4, 0);
         limits.limitBy(bytes -> bytes <= 100 * MIB);
         limits.beginFetch();
-        assertThat(limits.mayGoOn(60 * MIB, 1000 * MIB, 0)).as("small so far").isTrue();
-        assertThat(limits.mayGoOn(960 * MIB, 1000 * MIB, 0))
+        assertThat(limits.mayContinue(60 * MIB, 1000 * MIB, 0)).as("small so far").isTrue();
+        assertThat(limits.mayContinue(960 * MIB, 1000 * MIB, 0))
                 .as("nearly complete")
                 .isTrue();
         assertThat(limits.isPaused(0)).isFalse();
-        assertThat(limits.mayGoOn(500 * MIB, 1000 * MIB, 0)).isFalse();
-        assertThat(limits.mayGoOn(1100 * MIB, 1000 * MIB, 0))
+        assertThat(limits.mayContinue(500 * MIB, 1000 * MIB, 0)).isFalse();
+        assertThat(limits.mayContinue(1100 * MIB, 1000 * MIB, 0))
                 .as("far larger than estimated")
                 .isFalse();
         limits.beginFetch();
-        assertThat(limits.mayGoOn(60 * MIB, 1000 * MIB, 0))
+        assertThat(limits.mayContinue(60 * MIB, 1000 * MIB, 0))
                 .as("two fetches share the free space")
                 .isFalse();
         assertThat(limits.isPaused(29 * SECOND)).isTrue();

@@ -71,13 +71,13 @@ class SnapshotTransferTest {
         PARTITIONS.forEach(this::addLearner);
         var atOnce = new ArrayList<Long>();
         var fetched = new ArrayList<Long>();
-        n2.await("all copied", () -> {
-            var copying = n2.replicas.all().stream()
+        n2.await("all installed", () -> {
+            var fetching = n2.replicas.all().stream()
                     .flatMap(replica -> replica.snapshotProgress().stream())
                     .toList();
-            atOnce.add((long) copying.size());
-            copying.forEach(snapshot -> fetched.add(snapshot.fetched()));
-            return PARTITIONS.stream().allMatch(this::isCopied);
+            atOnce.add((long) fetching.size());
+            fetching.forEach(snapshot -> fetched.add(snapshot.fetched()));
+            return PARTITIONS.stream().allMatch(this::isInstalled);
         });
         long tookMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
         // The very first chunk is sent without delay.
@@ -127,7 +127,7 @@ class SnapshotTransferTest {
 
         resumeTransfers();
         addLearner(PARTITIONS.get(1));
-        n2.await("copied", () -> isCopied(PARTITIONS.get(1)));
+        n2.await("installed", () -> isInstalled(PARTITIONS.get(1)));
         n2.await("a permit for another fetch", limits::beginFetch);
     }
 
@@ -136,10 +136,10 @@ class SnapshotTransferTest {
         var p = PARTITIONS.get(0);
         addLearner(p);
         n1.write(p, "seen", new byte[1]);
-        n2.await("copied", () -> isCopied(p) && n2.replicas.get(p).getsNewEntries());
+        n2.await("installed", () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
         // An entry that comes by the log shows that n1 keeps no more entries for the snapshot.
         n1.write(p, "seen", new byte[1]);
-        n2.await("it follows", () -> isCopied(p));
+        n2.await("it follows", () -> isInstalled(p));
         changesOn(n1);
         var response = new CompletableFuture<ChangeAccess.Response>();
         changesOn(n2).changes(p, n2.replicas.get(p).appliedIndex(), KeySpan.ALL, 1, response::complete);
@@ -149,11 +149,11 @@ class SnapshotTransferTest {
         fill(p);
         n1.replicas.get(p).decide(new Input.PeerReachable(Statuses.N2));
         assertThat(response).succeedsWithin(Duration.ofSeconds(20)).isInstanceOf(ChangeAccess.Response.Changed.class);
-        assertThat(isCopied(p)).isFalse();
+        assertThat(isInstalled(p)).isFalse();
 
         limits.endFetch();
         n2.await(
-                "it gets entries again", () -> isCopied(p) && n2.replicas.get(p).getsNewEntries());
+                "it gets entries again", () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
     }
 
     /** The primary repeats its offer, so one may arrive while the first snapshot is being installed. */
@@ -161,9 +161,9 @@ class SnapshotTransferTest {
     void aFetchIsCanceledWhenTheReplicaGetsEntriesAgain() {
         var p = PARTITIONS.get(0);
         addLearner(p);
-        n2.await("copied", () -> isCopied(p));
+        n2.await("installed", () -> isInstalled(p));
         n1.write(p, "by the log", new byte[1]);
-        n2.await("it follows", () -> isCopied(p) && !n2.replicas.get(p).isReceivingSnapshot());
+        n2.await("it follows", () -> isInstalled(p) && !n2.replicas.get(p).isReceivingSnapshot());
         stopTransfersAfterTheirFirstChunk();
         var replica = n2.replicas.get(p);
         var status = replica.status().orElseThrow();
@@ -226,7 +226,7 @@ class SnapshotTransferTest {
                 () -> n1.status(partition).orElseThrow().membership().contains(Statuses.N2) == isMemberThen);
     }
 
-    private boolean isCopied(PartitionId partition) {
+    private boolean isInstalled(PartitionId partition) {
         var replica = n2.replicas.get(partition);
         return replica != null
                 && replica.appliedIndex() >= n1.replicas.get(partition).appliedIndex();

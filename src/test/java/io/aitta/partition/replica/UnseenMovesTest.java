@@ -59,7 +59,7 @@ class UnseenMovesTest {
         var asking = List.of(new Asking(n1, "a"), new Asking(n1, "b"), new Asking(n2, "c"), new Asking(n2, "d"));
         asking.forEach(Asking::next);
         for (int i = 0; primaryTransfers().size() < TRANSFERS; i++) {
-            assertThat(i).as("hand-overs tried").isLessThan(2 * TRANSFERS);
+            assertThat(i).as("primary transfers tried").isLessThan(2 * TRANSFERS);
             transfer(n1.isPrimary(P) ? n1 : n2);
         }
         var times = primaryTransfers();
@@ -71,7 +71,7 @@ class UnseenMovesTest {
         assertThat(asking).allSatisfy(one -> assertThat(one.failures).isEmpty());
         times.sort(null);
         System.out.printf(
-                "%d hand-overs under load: median %.1f ms, longest %.1f ms; %s requests%n",
+                "%d primary transfers under load: median %.1f ms, longest %.1f ms; %s requests%n",
                 times.size(),
                 times.get(times.size() / 2) / 1e6,
                 times.get(times.size() - 1) / 1e6,

@@ -44,13 +44,13 @@ class ScanMessagesTest {
 
     @Test
     void scanMessagesSurviveSerialization() {
-        var asker = KIT.<CborMessage>createTestProbe().getRef();
+        var requester = KIT.<CborMessage>createTestProbe().getRef();
         var span = new KeySpan(utf8("a"), ByteString.EMPTY);
         for (var level : List.of(ReadLevel.STRONG, new ReadLevel.Session(4), new ReadLevel.Eventual(5))) {
             var query = new ScanQuery(span, null, utf8("b"), 7, 8, true, "n1/9", true, true);
-            survives(new ScanServer.Scan(PARTITION, level, query, 9, asker));
-            survives(new ScanServer.ReadChanges(PARTITION, level, 5, 6, 7, asker));
-            survives(new ScanServer.Count(PARTITION, level, span, asker));
+            survives(new ScanServer.Scan(PARTITION, level, query, 9, requester));
+            survives(new ScanServer.ReadChanges(PARTITION, level, 5, 6, 7, requester));
+            survives(new ScanServer.Count(PARTITION, level, span, requester));
         }
         survives(new ScanServer.Release(PARTITION, 3));
         var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));

@@ -100,7 +100,7 @@ class ScanRouterTest {
     }
 
     @Test
-    void aScanIsOfOneSnapshotWhileWritesGoOn() {
+    void aScanIsOfOneSnapshotWhileWritesContinue() {
         set("a", "1");
         set("b", "1");
         set("c", "1");
@@ -188,11 +188,11 @@ class ScanRouterTest {
         var openScans = new OpenScans(1, Duration.ofSeconds(30), System::nanoTime);
         var snapshot = ((OpenScans.Taken.Yours) openScans.open(PARTITION)).snapshot();
         openScans.giveBack(snapshot);
-        var asker = KIT.<CborMessage>createTestProbe();
+        var requester = KIT.<CborMessage>createTestProbe();
         var ask = new ScanServer.Scan(
-                PARTITION, ReadLevel.STRONG, query(KeySpan.ALL, null, 1, "", false), snapshot.number(), asker.getRef());
-        new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).respond(ask, asker.getRef()::tell);
-        asker.expectMessage(new ScanServer.NoSnapshot());
+                PARTITION, ReadLevel.STRONG, query(KeySpan.ALL, null, 1, "", false), snapshot.number(), requester.getRef());
+        new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).respond(ask, requester.getRef()::tell);
+        requester.expectMessage(new ScanServer.NoSnapshot());
     }
 
     @Test

@@ -110,7 +110,7 @@ class NodeRpcClientTest {
                     return Behaviors.same();
                 }),
                 ACTOR);
-        assertThat(ask(N1, "answer", LONG).join()).contains("my answer");
+        assertThat(ask(N1, "response", LONG).join()).contains("my response");
         assertThat(calls.isReachable(N1)).isTrue();
     }
 

@@ -4,6 +4,7 @@ import static io.aitta.partition.replica.Statuses.N1;
 import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
@@ -45,7 +46,6 @@ import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -116,10 +116,10 @@ class PeerConnectionsTest {
         var others = new TestCa(Files.createDirectory(dir.resolve("others")), "n1=127.0.0.1");
         var two = open(N2, 2, 0, Optional.of(ours.ofNode("n1")));
         for (var tls : List.of(Optional.of(others.ofNode("n1")), Optional.<NodeTls>empty())) {
-            var stranger = open(N1, 1, 0, tls);
-            introduce(stranger, two);
-            awaitRejected(stranger);
-            stranger.connections().close();
+            var untrusted = open(N1, 1, 0, tls);
+            introduce(untrusted, two);
+            awaitRejected(untrusted);
+            untrusted.connections().close();
         }
         assertThat(two.health().heartbeatFor(N1).hearsYou()).isFalse();
         connect(open(N1, 3, 0, Optional.of(ours.ofNode("n1"))), two);
@@ -132,8 +132,8 @@ class PeerConnectionsTest {
         connect(one, two);
         assertThat(one.health().hasExited(N2, 2)).isFalse();
         two.connections().close();
-        await(
-                "n1 knows that n2 is gone",
+        Await.until(
+                "n1 knows that n2 is gone", Duration.ofSeconds(10),
                 () -> !one.health().isConnected(N2) && one.health().hasExited(N2, 2));
     }
 
@@ -144,14 +144,14 @@ class PeerConnectionsTest {
         var two = open(N2, 2);
         connect(one, two);
         two.connections().close();
-        await("n2 is lost", () -> !one.health().isConnected(N2));
+        Await.until("n2 is lost", Duration.ofSeconds(10), () -> !one.health().isConnected(N2));
         one.sees(one.member());
 
         // It learns n1's address from the greeting.
         var again = open(N2, 3, two.connections().port(), Optional.empty());
         again.sees(again.member());
-        await(
-                "they are connected",
+        Await.until(
+                "they are connected", Duration.ofSeconds(10),
                 () -> one.health().isConnected(N2) && again.health().isConnected(N1));
         one.send(message(1));
         assertThat(next()).isEqualTo(message(1));
@@ -190,7 +190,7 @@ class PeerConnectionsTest {
 
     @Test
     @Tag("slow")
-    void mutatedConversationsAndIdleStrangersDoNotKeepNodesOut() throws Exception {
+    void mutatedConversationsAndIdleConnectionsDoNotKeepNodesOut() throws Exception {
         var one = open(N1, 1);
         var two = open(N2, 2);
         two.sees(two.member(), one.member());
@@ -259,15 +259,8 @@ class PeerConnectionsTest {
         return received.poll(20, TimeUnit.SECONDS);
     }
 
-    private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-        for (int i = 0; !condition.getAsBoolean(); i++) {
-            assertThat(i).as(what).isLessThan(1_000);
-            TimeUnit.MILLISECONDS.sleep(10);
-        }
-    }
-
     private static void awaitRejected(End one) throws InterruptedException {
-        await("n2 has closed a connection", () -> one.health().hasExited(N2, 2));
+        Await.until("n2 has closed a connection", Duration.ofSeconds(10), () -> one.health().hasExited(N2, 2));
     }
 
     private static void introduce(End one, End two) {
@@ -277,8 +270,8 @@ class PeerConnectionsTest {
 
     private static void connect(End one, End two) throws InterruptedException {
         introduce(one, two);
-        await(
-                "they are connected",
+        Await.until(
+                "they are connected", Duration.ofSeconds(10),
                 () -> one.health().isConnected(N2) && two.health().isConnected(N1));
     }
 

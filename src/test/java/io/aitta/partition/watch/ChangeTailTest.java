@@ -142,7 +142,7 @@ class ChangeTailTest {
             store.set("k" + i, "v");
             n1.notifyProgress();
         }
-        follower.goOn();
+        follower.resume();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(201)));
     }
 
@@ -190,7 +190,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void when_the_node_that_is_asked_is_lost_another_one_goes_on() {
+    void when_the_node_that_is_asked_is_lost_another_one_continues() {
         var second = new FakeReplicaStore();
         holdOn(n1, store);
         holdOn(n2, second);
@@ -268,14 +268,14 @@ class ChangeTailTest {
         assertThat(where(n1).index()).isEqualTo(1);
         Thread.sleep(5 * ChangeNode.TICK.toMillis());
         store.follow(second, 1);
-        var asker = KIT.<ChangeAccess.Response>createTestProbe();
+        var requester = KIT.<ChangeAccess.Response>createTestProbe();
         await(() -> {
             n1.server.tell(new ChangeServer.Pull(
-                    P, store.applyState().getAppliedIndex(), KeySpan.ALL, 200, true, asker.getRef()));
-            asker.expectNoMessage(ChangeNode.TICK);
+                    P, store.applyState().getAppliedIndex(), KeySpan.ALL, 200, true, requester.getRef()));
+            requester.expectNoMessage(ChangeNode.TICK);
             store.set("k", "w");
             n1.notifyProgress();
-            asker.expectMessageClass(ChangeAccess.Response.Changed.class);
+            requester.expectMessageClass(ChangeAccess.Response.Changed.class);
         });
     }
 
@@ -309,7 +309,7 @@ class ChangeTailTest {
     }
 
     @Test
-    void a_watcher_that_pauses_while_the_replica_leaves_goes_on_with_another() {
+    void a_watcher_that_pauses_while_the_replica_leaves_continues_with_another() {
         var second = new FakeReplicaStore();
         holdOn(n1, store);
         holdOn(n2, second);
@@ -323,7 +323,7 @@ class ChangeTailTest {
         await(() -> assertThat(follower.indexes()).containsExactly(2L));
         cluster.holders.remove(n1.id);
         n1.drop();
-        follower.goOn();
+        follower.resume();
         second.set("k", "x");
         n2.notifyProgress();
         await(() -> assertThat(follower.indexes()).containsExactly(2L, 3L));
@@ -465,13 +465,13 @@ class ChangeTailTest {
     @Test
     void another_node_that_asks_for_corrupt_changes_does_not_stop_the_watchers_here() throws Exception {
         var current = followAfterCorruptChanges();
-        var asker = KIT.<ChangeAccess.Response>createTestProbe();
-        n1.server.tell(new ChangeServer.Pull(P, 0, KeySpan.ALL, 200, false, asker.getRef()));
+        var requester = KIT.<ChangeAccess.Response>createTestProbe();
+        n1.server.tell(new ChangeServer.Pull(P, 0, KeySpan.ALL, 200, false, requester.getRef()));
         await(() -> assertThat(store.failedReads()).isPositive());
         store.set("k", "w");
         n1.notifyProgress();
         await(() -> assertThat(current.indexes()).containsExactly(2L));
-        asker.expectMessageClass(ChangeAccess.Response.Rejected.class, Duration.ofSeconds(20));
+        requester.expectMessageClass(ChangeAccess.Response.Rejected.class, Duration.ofSeconds(20));
     }
 
     /** Returns a watcher on n1 that waits for the second entry. The changes of the first one cannot be read. */

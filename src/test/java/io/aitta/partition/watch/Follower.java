@@ -39,7 +39,7 @@ final class Follower implements Consumer<ChangeAccess.Response> {
         asked.withdraw();
     }
 
-    void goOn() {
+    void resume() {
         paused = false;
         if (resting.compareAndSet(true, false)) {
             ask();

@@ -141,10 +141,10 @@ class StoredChangesTest {
             if (i % 50 == 20) {
                 followers.forEach(follower -> follower.paused = true);
             } else if (i % 50 == 49) {
-                followers.forEach(Follower::goOn);
+                followers.forEach(Follower::resume);
             }
         }
-        followers.forEach(Follower::goOn);
+        followers.forEach(Follower::resume);
         var spans = List.of(KeySpan.ALL, part, key, KeySpan.ALL, part, key);
         await(() -> {
             for (int i = 0; i < followers.size(); i++) {

@@ -92,7 +92,7 @@ abstract class JournalContract {
     }
 
     @Test
-    void aPurgedBinlogGoesOnWhereItWasAfterARestart() {
+    void aPurgedBinlogContinuesWhereItWasAfterARestart() {
         add("a", 600, 10);
         add("b", 5, 10);
         assertThat(Rig.await(journal.binlogs().purge("a", 590))).isEqualTo(590);

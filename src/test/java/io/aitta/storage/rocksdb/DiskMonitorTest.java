@@ -3,6 +3,7 @@ package io.aitta.storage.rocksdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Await;
 import io.aitta.LoopDisk;
 import io.aitta.common.PartitionId;
 import java.io.IOException;
@@ -12,9 +13,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,7 +39,7 @@ class DiskMonitorTest {
     void lowSpaceIsReportedWithHowMuchIsLeft() {
         try (var store = open(dir.resolve("store"));
                 var watch = new DiskMonitor(store, List.of(dir), Long.MAX_VALUE, Long.MAX_VALUE, space -> {})) {
-            await("low space", () -> watch.trouble().isPresent());
+            Await.until("low space", () -> watch.trouble().isPresent());
             assertThat(watch.trouble().orElseThrow()).contains("the disk of " + dir + " is full", "bytes are left");
             assertThat(watch.needsReopening()).isFalse();
         }
@@ -52,7 +50,7 @@ class DiskMonitorTest {
         var told = new ConcurrentLinkedQueue<DiskSpace>();
         try (var store = open(dir.resolve("store"));
                 var watch = new DiskMonitor(store, List.of(dir), 0, Long.MAX_VALUE, told::add)) {
-            await("low space", () -> told.contains(DiskSpace.LOW));
+            Await.until("low space", () -> told.contains(DiskSpace.LOW));
             assertThat(watch.trouble()).as("it can delete, so it is ready").isEmpty();
         }
     }
@@ -62,7 +60,7 @@ class DiskMonitorTest {
     void aSmallSnapshotMayUseTheReserve() {
         try (var store = open(dir.resolve("store"));
                 var watch = new DiskMonitor(store, List.of(dir), 0, Long.MAX_VALUE, space -> {})) {
-            await("no space for a large snapshot", () -> !watch.hasSpaceForSnapshot(Long.MAX_VALUE));
+            Await.until("no space for a large snapshot", () -> !watch.hasSpaceForSnapshot(Long.MAX_VALUE));
             assertThat(watch.hasSpaceForSnapshot(1 << 20)).isTrue();
         }
     }
@@ -76,7 +74,7 @@ class DiskMonitorTest {
                     told.add(space);
                     throw new OutOfMemoryError("unable to create native thread, as the test wants it");
                 })) {
-            await("the next check", () -> told.size() > 1);
+            Await.until("the next check", () -> told.size() > 1);
             assertThat(watch.trouble()).isEmpty();
         }
     }
@@ -120,7 +118,7 @@ class DiskMonitorTest {
                 assertThat(watch.trouble().orElseThrow()).contains("No space left on device");
                 assertThat(watch.needsReopening()).isFalse();
                 small.releaseSpace();
-                await("free space again", () -> watch.trouble().isEmpty());
+                Await.until("free space again", () -> watch.trouble().isEmpty());
                 store.flush();
             }
         }
@@ -138,13 +136,5 @@ class DiskMonitorTest {
 
     private static RocksStore open(Path directory) {
         return RocksStore.open(directory, CACHE, CACHE);
-    }
-
-    private static void await(String what, BooleanSupplier condition) {
-        long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(40);
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as(what).isLessThan(until);
-            LockSupport.parkNanos(Duration.ofMillis(20).toNanos());
-        }
     }
 }

@@ -3,6 +3,7 @@ package io.aitta.storage.rocksdb;
 import static io.aitta.storage.rocksdb.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.Await;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
@@ -91,7 +92,7 @@ class ReadCostTest {
         engine.flush();
         Writes.apply(replica, keys.stream().map(Writes::delete).toArray(byte[][]::new));
         engine.flush();
-        Writes.await("few removed rows", () -> {
+        Await.until("few removed rows", () -> {
             engine.db().getPerfContext().reset();
             try (var view = replica.view()) {
                 assertThat(view.scan(KeySpan.ALL, null, key -> true, 10, 1000, true, 1)

@@ -1,7 +1,6 @@
 package io.aitta.storage.rocksdb;
 
 import static io.aitta.storage.rocksdb.Writes.apply;
-import static io.aitta.storage.rocksdb.Writes.await;
 import static io.aitta.storage.rocksdb.Writes.delete;
 import static io.aitta.storage.rocksdb.Writes.gets;
 import static io.aitta.storage.rocksdb.Writes.open;
@@ -13,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Batches;
@@ -63,7 +63,7 @@ class RocksStoreTest {
                         Operations.deleteRange(
                                 new KeySpan(Writes.utf8("log:"), Writes.utf8("log:" + (1000 + i))), null));
             }
-            Writes.await("a flush", () -> store.sizeBytes() > 0);
+            Await.until("a flush", () -> store.sizeBytes() > 0);
         }
     }
 
@@ -77,7 +77,7 @@ class RocksStoreTest {
             engine.db().pauseBackgroundWork();
             var dropping = threads.submit(() -> store.drop(P));
             try {
-                Writes.await("the flush begins", dropped::isDropped);
+                Await.until("the flush begins", dropped::isDropped);
                 assertThat(threads.submit(() -> store.replica(new PartitionId("new", 1, 0))))
                         .succeedsWithin(Duration.ofSeconds(10));
             } finally {
@@ -251,7 +251,7 @@ class RocksStoreTest {
             store.flush();
             assertThat(store.sizeBytes()).isGreaterThan(20L << 20);
             store.drop(P);
-            await("the space is back", () -> store.sizeBytes() < 6L << 20);
+            Await.until("the space is back", () -> store.sizeBytes() < 6L << 20);
             assertThat(Writes.value(store.replica(other), "key-1").bytes()).hasSize(64 * 1024);
             assertThat(store.partitions()).containsExactly(other);
         }
@@ -317,7 +317,7 @@ class RocksStoreTest {
             }));
         }
         threads.forEach(Thread::start);
-        await("readers are reading", () -> reads.get() > 100);
+        Await.until("readers are reading", () -> reads.get() > 100);
         store.close();
         store.close();
         for (Thread thread : threads) {

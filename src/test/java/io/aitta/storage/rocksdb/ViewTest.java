@@ -67,7 +67,7 @@ class ViewTest {
     }
 
     @Test
-    void aViewDoesNotChangeWhileEntriesGoOnOrTheReplicaIsReplacedOrDropped() {
+    void aViewDoesNotChangeWhileEntriesContinueOrTheReplicaIsReplacedOrDropped() {
         apply(replica, set("a", "1"), set("b", "2"));
         try (var view = replica.view()) {
             apply(replica, set("a", "new"), delete("b"), set("c", "3"));

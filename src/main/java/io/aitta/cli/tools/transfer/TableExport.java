@@ -26,7 +26,7 @@ public final class TableExport {
     private static final int TRIES = 5;
 
     /**
-     * Fetches the pages of a scan, which must go on even if its snapshot is lost; see {@link
+     * Fetches the pages of a scan, which must continue even if its snapshot is lost; see {@link
      * io.aitta.client.AittaTable#scanPage}.
      */
     @FunctionalInterface

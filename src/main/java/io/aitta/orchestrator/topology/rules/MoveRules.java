@@ -231,8 +231,8 @@ final class MoveRules {
     static List<TopologyEvent> promoted(Topology topology, TopologyCommand.ReportPromoted report) {
         List<Preference> news = report.promoted().stream()
                 .distinct()
-                .filter(one -> topology.partition(one.partition())
-                        .filter(partition -> partition.learners().contains(one.primary()))
+                .filter(requested -> topology.partition(requested.partition())
+                        .filter(partition -> partition.learners().contains(requested.primary()))
                         .isPresent())
                 .sorted(Comparator.comparing(Preference::partition))
                 .toList();
@@ -242,11 +242,11 @@ final class MoveRules {
     static List<TopologyEvent> end(Topology topology, TopologyCommand.EndMoves end) {
         var ends = new TreeMap<Long, MoveEnd>();
         var events = new ArrayList<TopologyEvent>();
-        for (MoveEnd one : end.ends()) {
-            Optional<Move> move = topology.moves().inProgress(one.id());
+        for (MoveEnd moveEnd : end.ends()) {
+            Optional<Move> move = topology.moves().inProgress(moveEnd.id());
             if (move.isPresent()
-                    && ends.putIfAbsent(one.id(), one) == null
-                    && one.outcome() != FinishedMove.Outcome.DONE) {
+                    && ends.putIfAbsent(moveEnd.id(), moveEnd) == null
+                    && moveEnd.outcome() != FinishedMove.Outcome.DONE) {
                 wantedAgain(topology, move.get()).ifPresent(events::add);
             }
         }

@@ -30,15 +30,15 @@ final class PrimaryRules {
      */
     static List<TopologyEvent> report(Topology topology, TopologyCommand.ReportPrimaries report) {
         var news = new TreeMap<PartitionId, PrimaryReport>();
-        for (PrimaryReport one : report.reports()) {
-            PartitionInfo partition = topology.partition(one.partition()).orElse(null);
-            if (partition == null || !partition.isHeldBy(one.primary().node())) {
+        for (PrimaryReport reported : report.reports()) {
+            PartitionInfo partition = topology.partition(reported.partition()).orElse(null);
+            if (partition == null || !partition.isHeldBy(reported.primary().node())) {
                 continue;
             }
-            PrimaryReport rival = news.get(one.partition());
+            PrimaryReport rival = news.get(reported.partition());
             Term newest = rival != null ? rival.primary().term() : partition.term();
-            if (one.primary().term().isNewerThan(newest)) {
-                news.put(one.partition(), one);
+            if (reported.primary().term().isNewerThan(newest)) {
+                news.put(reported.partition(), reported);
             }
         }
         return news.isEmpty() ? List.of() : List.of(new TopologyEvent.PrimariesReported(List.copyOf(news.values())));
@@ -56,23 +56,23 @@ final class PrimaryRules {
     static List<TopologyEvent> prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
         // If a partition is named twice, the last preference counts.
         var asked = new TreeMap<PartitionId, Preference>();
-        for (Preference one : prefer.preferences()) {
-            PartitionInfo partition = Validation.partition(topology, one.partition());
-            Validation.node(topology, one.primary());
-            Validation.requireReplica(partition, one.primary());
+        for (Preference preference : prefer.preferences()) {
+            PartitionInfo partition = Validation.partition(topology, preference.partition());
+            Validation.node(topology, preference.primary());
+            Validation.requireReplica(partition, preference.primary());
             Validation.rejectIf(
-                    !partition.voters().contains(one.primary()),
+                    !partition.voters().contains(preference.primary()),
                     Reason.NOT_A_REPLICA,
-                    "node " + one.primary() + " holds " + Validation.name(partition.id())
+                    "node " + preference.primary() + " holds " + Validation.name(partition.id())
                             + " as a learner, which cannot be primary; choose a voter: "
                             + Validation.names(partition.voters()));
-            asked.put(one.partition(), one);
+            asked.put(preference.partition(), preference);
         }
         List<Preference> news = asked.values().stream()
-                .filter(one -> !topology.partition(one.partition())
+                .filter(preference -> !topology.partition(preference.partition())
                         .orElseThrow()
                         .preferredPrimary()
-                        .equals(one.primary()))
+                        .equals(preference.primary()))
                 .toList();
         return news.isEmpty() ? List.of() : List.of(new TopologyEvent.PrimariesPreferred(news));
     }

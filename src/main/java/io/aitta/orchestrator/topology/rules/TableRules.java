@@ -107,7 +107,7 @@ final class TableRules {
             checkMore(topology, table, set.replicas() - table.replicas());
         }
         boolean changes = table.replicas() != set.replicas()
-                || topology.partitionsOf(table.name()).stream().anyMatch(one -> one.replicasWanted() != 0);
+                || topology.partitionsOf(table.name()).stream().anyMatch(partition -> partition.replicasWanted() != 0);
         return changes ? List.of(new TopologyEvent.ReplicasSet(table.name(), set.replicas())) : List.of();
     }
 

@@ -54,12 +54,12 @@ final class TopologyBuilder {
                 .forEach(report ->
                         builder.change(report.partition(), partition -> partition.withPrimary(report.primary()))));
         effect(TopologyEvent.PrimariesPreferred.class, (builder, event) -> event.preferences()
-                .forEach(one -> builder.change(
-                        one.partition(), partition -> partition.withOrder(held(partition, one.primary()), 0))));
+                .forEach(item -> builder.change(
+                        item.partition(), partition -> partition.withOrder(held(partition, item.primary()), 0))));
         effect(TopologyEvent.Promoted.class, (builder, event) -> event.promoted()
-                .forEach(one -> builder.change(
-                        one.partition(),
-                        partition -> partition.withRole(ReplicaInfo.voter(held(partition, one.primary()))))));
+                .forEach(item -> builder.change(
+                        item.partition(),
+                        partition -> partition.withRole(ReplicaInfo.voter(held(partition, item.primary()))))));
         effect(TopologyEvent.MovesBegun.class, (builder, event) -> event.moves().forEach(builder::begin));
         effect(
                 TopologyEvent.ReplicasWanted.class,
@@ -70,10 +70,10 @@ final class TopologyBuilder {
                 (builder, event) -> builder.inProgress.put(
                         event.id(), builder.move(event.id()).cancelled()));
         effect(TopologyEvent.MovesEnded.class, (builder, event) -> event.ends()
-                .forEach(one -> builder.end(one, event.endedMillis())));
+                .forEach(item -> builder.end(item, event.endedMillis())));
         effect(TopologyEvent.PartitionRecovered.class, TopologyBuilder::recover);
         effect(TopologyEvent.RecoveriesDone.class, (builder, event) -> event.partitions()
-                .forEach(one -> builder.change(one, partition -> partition.withRecovering(false))));
+                .forEach(item -> builder.change(item, partition -> partition.withRecovering(false))));
     }
 
     private final Epoch epoch;

@@ -137,16 +137,16 @@ public final class TopologyState {
     public static Decision.Accepted decideAll(
             Topology topology, List<TopologyCommand> commands, BiConsumer<TopologyCommand, Rejection> onRejected) {
         var events = new ArrayList<TopologyEvent>();
-        Topology draft = topology;
+        Topology working = topology;
         for (TopologyCommand command : commands) {
-            Decision decision = decide(draft, command);
+            Decision decision = decide(working, command);
             if (decision instanceof Decision.Rejected rejected) {
                 onRejected.accept(command, rejected.rejection());
             } else if (decision instanceof Decision.Accepted accepted
                     && !accepted.events().isEmpty()) {
                 events.addAll(accepted.events());
-                // The draft keeps the old epoch, so that no command sees an epoch of its own.
-                draft = evolve(draft, accepted.events(), topology.epoch());
+                // The working copy keeps the old epoch, so that no command sees an epoch of its own.
+                working = evolve(working, accepted.events(), topology.epoch());
             }
         }
         return new Decision.Accepted(events);

@@ -143,7 +143,7 @@ class BenchTest {
     }
 
     @Test
-    void errorsAreCountedByKindAndReasonAndTheRunGoesOn() throws Exception {
+    void errorsAreCountedByKindAndReasonAndTheRunContinues() throws Exception {
         store.failEvery(10);
         var report = run(plan(Workload.A, 2, 4, 0, BRIEF));
         assertThat(report.errors()).containsOnlyKeys("read NO_QUORUM", "update NO_QUORUM");

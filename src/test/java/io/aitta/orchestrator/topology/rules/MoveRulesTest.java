@@ -440,7 +440,7 @@ class MoveRulesTest {
     }
 
     @Test
-    void aPartitionWithoutAMajorityGoesOnWithTheSurvivors() {
+    void aPartitionWithoutAMajorityContinuesWithTheSurvivors() {
         cluster.accept(migrate(0, "n1", "n4"));
         Set<NodeId> up = cluster.upBut("n1", "n2");
         assertThat(reason(recover(List.of("n3"), cluster.upBut("n1")))).isEqualTo(Reason.RECOVERY_NOT_NEEDED);

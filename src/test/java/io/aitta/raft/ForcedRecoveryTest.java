@@ -16,22 +16,22 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Checks replicas that were dropped when their group was recovered by force, and are then added to the group again. */
-class RecoveryByForceTest {
+class ForcedRecoveryTest {
     private static final NodeId E = new NodeId("e");
     private static final Membership FIVE = Membership.ofVoters(A, B, C, D, E);
 
     /** Was the primary of term 1, and has committed entries that C never received. */
-    private final Bench givenUp = Bench.primary();
+    private final Bench dropped = Bench.primary();
     /** The only member of the group after the recovery. */
     private final Bench survivor = Bench.follower(C);
 
     @BeforeEach
     void theGroupIsRecoveredWithoutSomeOfWhatItHadCommitted() {
         for (long last = 2; last <= 9; last++) {
-            givenUp.tell(new Input.Propose(new byte[] {1}));
-            givenUp.acknowledge(B, last);
+            dropped.tell(new Input.Propose(new byte[] {1}));
+            dropped.acknowledge(B, last);
         }
-        assertThat(givenUp.status().commitIndex()).isEqualTo(index(9));
+        assertThat(dropped.status().commitIndex()).isEqualTo(index(9));
         survivor.hear(A, append(1, 0, 0, 3));
         survivor.tell(new Input.PeerUnreachable(A));
         survivor.tell(new Input.PeerUnreachable(B));
@@ -50,22 +50,22 @@ class RecoveryByForceTest {
     private int giveAgain() {
         survivor.tell(new Input.PeerReachable(A));
         survivor.sent.clear();
-        givenUp.sent.clear();
-        givenUp.effects.clear();
+        dropped.sent.clear();
+        dropped.effects.clear();
         survivor.tell(new Input.ChangeMembership(new Input.Change.AddLearner(A)));
         return talk();
     }
 
     /** Delivers the messages between the two replicas, in no time. */
     private int talk() {
-        return Bench.talk(Map.of(A, givenUp, C, survivor), 100);
+        return Bench.talk(Map.of(A, dropped, C, survivor), 100);
     }
 
-    private void copyTheSurvivorsStore() {
-        assertThat(givenUp.effects).last().isEqualTo(new Effect.FetchSnapshot(C));
+    private void installTheSurvivorsSnapshot() {
+        assertThat(dropped.effects).last().isEqualTo(new Effect.FetchSnapshot(C));
         var log = survivor.state.log();
         var upTo = survivor.status().commitIndex();
-        givenUp.tell(new Input.SnapshotReady(upTo, log.termAt(upTo), log.membershipAt(upTo)));
+        dropped.tell(new Input.SnapshotReady(upTo, log.termAt(upTo), log.membershipAt(upTo)));
         talk();
     }
 
@@ -73,63 +73,63 @@ class RecoveryByForceTest {
     void aReplicaThatReturnsWithDiscardedEntriesInstallsASnapshot() {
         assertThat(giveAgain()).isLessThan(12);
         assertThat(survivor.raft.lagOf(A)).isEmpty();
-        copyTheSurvivorsStore();
-        assertThat(givenUp.status().commitIndex()).isEqualTo(index(6));
-        assertThat(givenUp.state.log().lastTerm())
+        installTheSurvivorsSnapshot();
+        assertThat(dropped.status().commitIndex()).isEqualTo(index(6));
+        assertThat(dropped.state.log().lastTerm())
                 .isEqualTo(survivor.state.log().lastTerm());
 
         survivor.tell(new Input.ChangeMembership(new Input.Change.Promote(A)));
         survivor.tell(new Input.Propose(new byte[] {2}));
         talk();
         assertThat(survivor.status().commitIndex()).isEqualTo(index(8));
-        assertThat(givenUp.status().membership()).isEqualTo(Membership.ofVoters(C, A));
+        assertThat(dropped.status().membership()).isEqualTo(Membership.ofVoters(C, A));
     }
 
     @Test
     void aReplicaWhoseLogIsTrimmedToDiscardedEntriesAlsoInstallsASnapshot() {
-        givenUp.tell(new Input.StoreFlushed(index(9), term(1)));
-        givenUp.persisted.add(new BinlogEvent.CheckpointTaken(index(9), term(1), index(10)));
-        givenUp.restart(index(9), term(1), Bench.ABC);
-        assertThat(givenUp.state.log().base()).isEqualTo(index(9));
+        dropped.tell(new Input.StoreFlushed(index(9), term(1)));
+        dropped.persisted.add(new BinlogEvent.CheckpointTaken(index(9), term(1), index(10)));
+        dropped.restart(index(9), term(1), Bench.ABC);
+        assertThat(dropped.state.log().base()).isEqualTo(index(9));
         assertThat(giveAgain()).isLessThan(12);
-        copyTheSurvivorsStore();
-        assertThat(givenUp.status().commitIndex()).isEqualTo(index(6));
-        assertThat(givenUp.state.checkpoint()).isEqualTo(index(6));
-        givenUp.restart(index(6), givenUp.state.log().lastTerm(), givenUp.state.membership());
-        assertThat(givenUp.status().commitIndex()).isEqualTo(index(6));
+        installTheSurvivorsSnapshot();
+        assertThat(dropped.status().commitIndex()).isEqualTo(index(6));
+        assertThat(dropped.state.checkpoint()).isEqualTo(index(6));
+        dropped.restart(index(6), dropped.state.log().lastTerm(), dropped.state.membership());
+        assertThat(dropped.status().commitIndex()).isEqualTo(index(6));
     }
 
     @Test
     void aFlushFromBeforeTheInstallSaysNothingAboutTheSnapshot() {
         giveAgain();
-        copyTheSurvivorsStore();
+        installTheSurvivorsSnapshot();
         for (int i = 0; i < 4; i++) {
             survivor.tell(new Input.Propose(new byte[] {2}));
         }
         talk();
-        assertThat(givenUp.status().commitIndex()).isGreaterThanOrEqualTo(index(9));
-        givenUp.tell(new Input.StoreFlushed(index(9), term(1)));
-        assertThat(givenUp.state.checkpoint()).isEqualTo(index(6));
-        givenUp.tell(new Input.StoreFlushed(index(9), givenUp.state.log().termAt(index(9))));
-        assertThat(givenUp.state.checkpoint()).isEqualTo(index(9));
+        assertThat(dropped.status().commitIndex()).isGreaterThanOrEqualTo(index(9));
+        dropped.tell(new Input.StoreFlushed(index(9), term(1)));
+        assertThat(dropped.state.checkpoint()).isEqualTo(index(6));
+        dropped.tell(new Input.StoreFlushed(index(9), dropped.state.log().termAt(index(9))));
+        assertThat(dropped.state.checkpoint()).isEqualTo(index(9));
     }
 
     @Test
     void aReplicaThatCrashedRightAfterInstallingAShorterSnapshotContinuesFromIt() {
-        givenUp.persisted.add(new BinlogEvent.CheckpointTaken(index(9), term(1), index(10)));
+        dropped.persisted.add(new BinlogEvent.CheckpointTaken(index(9), term(1), index(10)));
         var membership = Membership.ofVoters(C).withLearner(A);
-        givenUp.restart(index(6), survivor.state.term(), membership);
-        assertThat(givenUp.status().commitIndex()).isEqualTo(index(6));
-        assertThat(givenUp.status().membership()).isEqualTo(membership);
+        dropped.restart(index(6), survivor.state.term(), membership);
+        assertThat(dropped.status().commitIndex()).isEqualTo(index(6));
+        assertThat(dropped.status().membership()).isEqualTo(membership);
     }
 
     @Test
     void nothingUncommittedInTheNewRecoveryEpochIsAppliedAfterTheSnapshot() {
         giveAgain();
-        copyTheSurvivorsStore();
-        int applied = givenUp.applied.size();
+        installTheSurvivorsSnapshot();
+        int applied = dropped.applied.size();
         var last = survivor.state.log();
-        givenUp.hear(
+        dropped.hear(
                 C,
                 Bench.append(
                         survivor.state.term(),
@@ -140,16 +140,16 @@ class RecoveryByForceTest {
                                 new Entry(index(7), last.lastTerm(), Command.NOOP),
                                 new Entry(index(8), last.lastTerm(), Command.NOOP)),
                         index(6)));
-        assertThat(givenUp.applied).hasSize(applied);
+        assertThat(dropped.applied).hasSize(applied);
     }
 
     @Test
     void anOfferIsNoReasonToCountWhatWasLostAsHeld() {
         var recoveryEpoch = survivor.state.term();
-        givenUp.hear(C, Bench.offer(recoveryEpoch, 6));
-        assertThat(givenUp.last(PeerMessage.AppendReply.class, C))
+        dropped.hear(C, Bench.offer(recoveryEpoch, 6));
+        assertThat(dropped.last(PeerMessage.AppendReply.class, C))
                 .contains(new PeerMessage.AppendReply(recoveryEpoch, 0, false, LogIndex.ZERO));
-        assertThat(givenUp.effects).last().isEqualTo(new Effect.FetchSnapshot(C));
+        assertThat(dropped.effects).last().isEqualTo(new Effect.FetchSnapshot(C));
     }
 
     @Test
@@ -159,7 +159,7 @@ class RecoveryByForceTest {
         recoverWith(leads, more);
         // Without B, nothing of the new recovery epoch can be committed. So the snapshot has no entry of it.
         more.tell(new Input.SnapshotReady(index(2), term(1), FIVE));
-        expectToGoOn(leads, more);
+        expectProgress(leads, more);
     }
 
     @Test
@@ -168,7 +168,7 @@ class RecoveryByForceTest {
         var more = hasOnlyLaterEntries();
         recoverWith(leads, more);
         more.tell(new Input.SnapshotReady(index(2), term(1), FIVE));
-        expectToGoOn(leads, more);
+        expectProgress(leads, more);
     }
 
     @Test
@@ -183,7 +183,7 @@ class RecoveryByForceTest {
         leads.tell(new Input.WakeUp());
         Bench.talk(Map.of(A, leads, B, more), 100);
         more.tell(new Input.SnapshotReady(index(2), term(1), FIVE));
-        expectToGoOn(leads, more);
+        expectProgress(leads, more);
     }
 
     /** Its log begins after the last entry of {@link #lagging}. */
@@ -227,7 +227,7 @@ class RecoveryByForceTest {
         assertThat(more.effects).last().isEqualTo(new Effect.FetchSnapshot(A));
     }
 
-    private static void expectToGoOn(Bench leads, Bench more) {
+    private static void expectProgress(Bench leads, Bench more) {
         Bench.talk(Map.of(A, leads, B, more), 100);
         assertThat(leads.status().commitIndex()).isEqualTo(index(4));
         assertThat(more.state.log().lastTerm()).isEqualTo(leads.state.log().lastTerm());
@@ -250,12 +250,12 @@ class RecoveryByForceTest {
     @Test
     void droppedReplicasElectNobodyInTheNewRecoveryEpoch() {
         giveAgain();
-        assertThat(givenUp.state.term()).isEqualTo(survivor.state.term());
-        givenUp.sent.clear();
-        givenUp.tell(new Input.PeerUnreachable(C));
-        givenUp.pass(10_000);
-        givenUp.tell(new Input.WakeUp());
-        assertThat(givenUp.sent).isEmpty();
+        assertThat(dropped.state.term()).isEqualTo(survivor.state.term());
+        dropped.sent.clear();
+        dropped.tell(new Input.PeerUnreachable(C));
+        dropped.pass(10_000);
+        dropped.tell(new Input.WakeUp());
+        assertThat(dropped.sent).isEmpty();
 
         var other = Bench.follower(B);
         other.pass(10_000);
@@ -268,7 +268,7 @@ class RecoveryByForceTest {
     }
 
     @Test
-    void anotherSurvivorGoesOnWithWhatItHasIfTheLogsAgree() {
+    void anotherSurvivorContinuesWithWhatItHasIfTheLogsAgree() {
         var first = Bench.blank(A);
         first.tell(new Input.Bootstrap(FIVE));
         first.hear(C, append(1, 0, 0, 8));

@@ -38,12 +38,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Strangers connect to the port that nodes use among themselves, with and without TLS. Whatever they send, the nodes must
- * still reach each other and must not be seen as unreachable. A large length that a stranger announces must not take memory.
+ * Unauthenticated peers connect to the port that nodes use among themselves, with and without TLS. Whatever they send, the nodes must
+ * still reach each other and must not be seen as unreachable. A large length that a peer announces must not take memory.
  */
 @Timeout(120)
 @Tag("slow")
-class StrangersAmongNodesTest {
+class UnauthenticatedPeersTest {
     private static final int CONTROL = 1;
     private static final int ORDINARY = 2;
     private static final int LARGE = 3;
@@ -51,7 +51,7 @@ class StrangersAmongNodesTest {
     /** The acceptable heartbeat pause. It allows for short delays on a busy test machine. */
     private static final Duration TIMEOUT_OF_NODES = Duration.ofSeconds(3);
 
-    /** How long the strangers send. In this time, a node without heartbeats would be seen as unreachable. */
+    /** How long the peers send. In this time, a node without heartbeats would be seen as unreachable. */
     private static final Duration WHILE = Duration.ofSeconds(5);
 
     private static final int OF_EACH = 5;
@@ -63,7 +63,7 @@ class StrangersAmongNodesTest {
     private static TestCa ca;
 
     private final List<ActorSystem<Void>> nodes = new ArrayList<>();
-    private final List<Socket> strangers = new ArrayList<>();
+    private final List<Socket> peers = new ArrayList<>();
     private final Random random = new Random(7);
 
     @BeforeAll
@@ -73,8 +73,8 @@ class StrangersAmongNodesTest {
 
     @AfterEach
     void end() throws Exception {
-        for (var stranger : strangers) {
-            stranger.close();
+        for (var peer : peers) {
+            peer.close();
         }
         for (var node : nodes) {
             node.terminate();
@@ -84,7 +84,7 @@ class StrangersAmongNodesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"tcp", "tls-tcp"})
-    void nodes_keep_serving_and_stay_reachable_whatever_strangers_send(String transport) throws Exception {
+    void nodes_keep_serving_and_stay_reachable_whatever_peers_send(String transport) throws Exception {
         var one = node(transport);
         var other = node(transport);
         var unreachable = TestProbe.<ClusterEvent.UnreachableMember>create(other);
@@ -106,9 +106,9 @@ class StrangersAmongNodesTest {
         var slow = List.of(say(one, new byte[0]), say(one, new byte[0]), say(one, new byte[0]));
         long end = System.nanoTime() + WHILE.toNanos();
         for (int i = 0; System.nanoTime() < end; i++) {
-            for (var stranger : slow) {
+            for (var peer : slow) {
                 if (i < 16_000) {
-                    stranger.getOutputStream().write(i < dribbled.length ? dribbled[i] : 'x');
+                    peer.getOutputStream().write(i < dribbled.length ? dribbled[i] : 'x');
                 }
             }
             reach(one, other);
@@ -136,7 +136,7 @@ class StrangersAmongNodesTest {
         }
     }
 
-    // ---- strangers ----------------------------------------------------------------------------------------------
+    // ---- peers ----------------------------------------------------------------------------------------------
 
     private List<byte[]> all() {
         int enormous = Integer.MAX_VALUE;
@@ -175,7 +175,7 @@ class StrangersAmongNodesTest {
     private Socket say(ActorSystem<?> node, byte[] words) throws IOException {
         var address = Cluster.get(node).selfMember().address();
         var socket = new Socket("127.0.0.1", (int) address.port().get());
-        strangers.add(socket);
+        peers.add(socket);
         socket.setSoTimeout(20_000);
         socket.setTcpNoDelay(true);
         socket.getOutputStream().write(words);
@@ -183,9 +183,9 @@ class StrangersAmongNodesTest {
     }
 
     /** Waits until the node closes the connection, possibly after a TLS alert. Fails with a timeout if it does not. */
-    private static boolean isHungUpOn(Socket stranger) throws IOException {
+    private static boolean isHungUpOn(Socket peer) throws IOException {
         try {
-            return stranger.getInputStream().readNBytes(1_000).length < 1_000;
+            return peer.getInputStream().readNBytes(1_000).length < 1_000;
         } catch (SocketException reset) {
             return true;
         }

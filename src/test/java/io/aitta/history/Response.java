@@ -4,44 +4,44 @@ import java.util.List;
 import java.util.Optional;
 
 /** The response that a client received. */
-public sealed interface Answer {
+public sealed interface Response {
     /**
      * A response that says nothing about the state, or that nobody looked at. It agrees with every expected response.
      */
-    record Nothing() implements Answer {}
+    record Nothing() implements Response {}
 
     /** The value of the key; empty: there is none. */
-    record Value(Optional<String> value) implements Answer {}
+    record Value(Optional<String> value) implements Response {}
 
     /** The length of a value, recorded instead of the value. */
-    record Length(long length) implements Answer {}
+    record Length(long length) implements Response {}
 
     /** Whether the operation succeeded: a delete found a value, or a compare-and-set found the expected one. */
-    record Did(boolean did) implements Answer {}
+    record Did(boolean did) implements Response {}
 
     /** Whether all compares of a transaction held, and the responses of the operations that it ran as a result. */
-    record Steps(boolean held, List<Answer> responses) implements Answer {
+    record Steps(boolean held, List<Response> responses) implements Response {
         public Steps {
             responses = List.copyOf(responses);
         }
     }
 
-    Answer NOTHING = new Nothing();
+    Response NOTHING = new Nothing();
 
-    static Answer value(String value) {
+    static Response value(String value) {
         return new Value(Optional.of(value));
     }
 
-    static Answer absent() {
+    static Response absent() {
         return new Value(Optional.empty());
     }
 
-    static Answer did(boolean did) {
+    static Response did(boolean did) {
         return new Did(did);
     }
 
     /** Whether a client can have received this response if the response of a correct store is {@code expected}. */
-    default boolean agreesWith(Answer expected) {
+    default boolean agreesWith(Response expected) {
         if (this instanceof Length told && expected instanceof Value right) {
             return right.value()
                     .filter(value -> value.length() == told.length())
@@ -53,7 +53,7 @@ public sealed interface Answer {
         return this instanceof Nothing || equals(expected);
     }
 
-    private static boolean agree(List<Answer> told, List<Answer> expected) {
+    private static boolean agree(List<Response> told, List<Response> expected) {
         boolean all = told.size() == expected.size();
         for (int i = 0; all && i < told.size(); i++) {
             all = told.get(i).agreesWith(expected.get(i));

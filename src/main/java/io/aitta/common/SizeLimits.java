@@ -15,38 +15,38 @@ public final class SizeLimits {
      */
     public static final int FRAME = 2 << 20;
 
-    /** The maximum size of a binlog row. H2 limits VARBINARY to 1 MiB. */
-    public static final int BINLOG_ROW = 1_000_000;
+    /** The maximum size of a binlog row. */
+    public static final int BINLOG_ROW = 2_000_000;
 
     /** The maximum overhead of a log entry in a row or a message. */
     public static final int ENTRY_OVERHEAD = 32;
 
-    /** The maximum size of the entries in one message to a secondary, which writes them as one row. */
+    /** The size of the entries in one message to a secondary, which writes them as one row. A larger entry goes alone. */
     public static final int APPEND = 900_000;
 
-    /**
-     * The maximum size of the operations in one log entry, with their separators. A single operation may have this
-     * size.
-     */
-    public static final int BATCH = 800_000;
+    /** The maximum size of an encoded operation. */
+    public static final int OPERATION = 800_000;
 
-    /** The maximum size of a transaction's changes, as they are stored. A key that is written twice counts twice. */
-    public static final int TRANSACTION_CHANGES = 1_000_000;
+    /** The maximum size of an operation's changes in the log. A key that is written twice counts twice. */
+    public static final int OPERATION_CHANGES = 1_000_000;
 
-    /**
-     * When the operations of a log entry have changed this much data, the remaining ones are rejected. Most batches
-     * change less. With one more operation of maximum size ({@link #TRANSACTION_CHANGES}), the changes of the entry
-     * still fit into a message.
-     */
-    public static final int ENTRY_CHANGES = 640 << 10;
+    /** The maximum size of an operation's outcome: one value of maximum size, and a few thousand small results. */
+    public static final int OUTCOME = 640 << 10;
 
-    /**
-     * The maximum bytes that the operations of one log entry may read. The limit applies to old values, because all of
-     * them are in memory at the same time. It also applies to hashes, because every replica waits while it reads them.
-     * For hashes, the last operation may exceed the limit by the same amount again. Each field also counts with twice
-     * the size of its key, which limits the rows that are written. Operations beyond these limits are rejected.
-     */
-    public static final int ENTRY_READS = 16 << 20;
+    /** The maximum size of the rows that an operation reads. It bounds how long the partition is busy with it. */
+    public static final int OPERATION_READS = 64 << 20;
+
+    /** The maximum size of the rows that an operation writes. The row of each hash field repeats the key. */
+    public static final int OPERATION_ROWS = 16 << 20;
+
+    /** The maximum size of a log entry with several operations, apart from the sessions that it evicts. */
+    public static final int BATCH = 640 << 10;
+
+    /** The maximum size of a log entry: one operation with its outcome, and the eviction of all other sessions. */
+    public static final int ENTRY = OPERATION_CHANGES + OUTCOME + 250_000;
+
+    /** When an entry's operations have read and written rows of this size, the next one waits for another entry. */
+    public static final int ENTRY_WORK = 16 << 20;
 
     /**
      * The approximate size of hash fields that are read together. With one more field of maximum size, they still fit

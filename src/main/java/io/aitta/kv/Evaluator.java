@@ -1,153 +1,227 @@
 package io.aitta.kv;
 
-import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.SizeLimits;
-import io.aitta.proto.record.v1.Batch;
-import io.aitta.proto.record.v1.Change;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 
 /**
- * Applies a batch: its operations run one after the other, and each sees the writes of the earlier ones. A pure
- * function of the batch and the previous state, so every replica gets the same state and the same outcomes.
+ * Turns operations into log entries, on the primary. An entry holds the operations' {@link Effects}, not the
+ * operations, so the other replicas apply it without reading or deciding anything ({@link RowLayout#rowsOf}).
  *
- * <p>The time is the newest timestamp applied so far. So it does not go back when the next primary's clock is slightly
- * late, and an expired key does not return. A timestamp more than {@link #MAX_AHEAD_MILLIS} ahead of the batch came
- * from a wrong clock and is ignored. For every operation, an expired key counts as missing.
+ * <p>Operations run one after the other, against the store plus the <em>pending</em> entries: those that this evaluator
+ * has produced and the store has not applied yet. Therefore the caller must
+ *
+ * <ul>
+ *   <li>create an evaluator only when the store has applied the whole log,
+ *   <li>append every entry to the log, in order, and discard the evaluator when it cannot or when its term ends, and
+ *   <li>release an outcome only when its entry is committed, even if the entry changes nothing.
+ * </ul>
+ *
+ * <p>The time is the newest timestamp in the log. So it does not go back when the next primary's clock is slightly
+ * late, and an expired key does not return. A timestamp more than {@link #MAX_AHEAD_MILLIS} ahead of this primary's
+ * clock came from a wrong clock and is ignored.
  *
  * <p>Every write increases the revision by one, and a key's version is the revision of its last write. A transaction,
  * the removal of a range and the removal of expired keys each count as one write. A delete counts even if the key is
  * missing. Operations that write nothing do not count: a failed condition, a time to live for a missing key or one that
  * it already has, a move of a missing key, a transaction with only such operations and gets, and the removal of an
- * empty range or of no expired keys.
+ * empty range or of no expired keys. A rejected operation changes nothing.
  *
- * <p>An operation that cannot be applied changes nothing, and its outcome is a rejection, the same on every replica.
+ * <p>Not thread-safe. The store must not change during a call.
  */
 public final class Evaluator {
-    /**
-     * The effects of a batch.
-     *
-     * @param outcomes one for each operation, a serialized {@code aitta.record.v1.Outcome}; not to be changed
-     * @param removals spans of keys to remove, before {@code writes} are stored
-     * @param writes the new values, by key; empty: the key is removed. A value that expires also gets an entry in the
-     *     expiry index
-     * @param fields the changes of hash fields, by key; they follow {@code removals}
-     * @param unindexed entries to remove from the expiry index, before {@code writes} are stored
-     * @param changes what changed, in the order in which it happened, for watchers
-     * @param timestampMillis the newest timestamp applied, without those from wrong clocks
-     * @param revision how many writes have been applied
-     */
-    public record Effects(
-            List<byte[]> outcomes,
-            List<KeySpan> removals,
-            Map<ByteString, Optional<StoredValue>> writes,
-            Map<ByteString, FieldWrites> fields,
-            List<KvReader.Expiring> unindexed,
-            List<Change> changes,
-            long timestampMillis,
-            long revision) {}
-
-    /**
-     * The changes of one key's fields.
-     *
-     * @param replaced number of stored fields, if all of them must be removed first; otherwise 0
-     * @param writes the new values, by field name; empty: the field is removed
-     */
-    public record FieldWrites(long replaced, Map<ByteString, Optional<ByteString>> writes) {}
 
     /** The maximum difference between the clocks of two primaries. */
     public static final long MAX_AHEAD_MILLIS = 10_000;
 
-    private final SessionTable sessions;
-    private final WriteSet writeSet;
-    private final OperationExecutor operations;
+    /**
+     * The result of evaluating operations.
+     *
+     * @param entry the data of the log entry: see {@link EffectsCodec}
+     * @param outcomes a serialized {@code aitta.record.v1.Outcome} for each operation that was evaluated. These are the
+     *     first operations, at least one; the others did not fit and have had no effect
+     * @param bugs what operations have thrown, for the caller to log. These operations were rejected
+     */
+    public record Result(byte[] entry, List<byte[]> outcomes, List<RuntimeException> bugs) {}
 
-    private Evaluator(SessionTable sessions, WriteSet writeSet) {
-        this.sessions = sessions;
-        this.writeSet = writeSet;
-        operations = new OperationExecutor(writeSet);
+    private final RowReader store;
+    private final SessionTable sessions;
+
+    /** The oldest entry first. */
+    private final ArrayDeque<Pending> pending = new ArrayDeque<>();
+
+    private long timestampMillis;
+    private long revision;
+    private boolean mayHoldHashes;
+
+    private record Pending(RowBatch rows, long bytes) {}
+
+    /**
+     * Loads the partition's sessions.
+     *
+     * @param store reads the newest rows of the store
+     * @throws RowReader.Failure if the store cannot be read
+     */
+    public Evaluator(RowReader store, ApplyStateRecord applied) {
+        this(store, applied, SessionTable.Limits.DEFAULT);
+    }
+
+    Evaluator(RowReader store, ApplyStateRecord applied, SessionTable.Limits limits) {
+        this.store = store;
+        sessions = new SessionTable(store, applied.getSessionFloorMillis(), limits);
+        timestampMillis = applied.getTimestampMillis();
+        revision = applied.getRevision();
+        mayHoldHashes =
+                store.visit(RowLayout.start(RowLayout.FIELD), RowLayout.end(RowLayout.FIELD), (key, row) -> false);
     }
 
     /**
-     * Applies a batch. This changes the session table, which must be discarded if the effects are not stored.
+     * Evaluates as many operations as fit into one log entry, which is pending from now on.
      *
-     * @param batch a serialized {@code aitta.record.v1.Batch}, not to be changed afterwards. If it does not decode,
-     *     there is one outcome, a rejection.
-     * @param timestampMillis the newest timestamp applied before
-     * @param revision how many writes were applied before
-     * @param reader reads a few keys at a time, and only what is needed: old values that operations depend on (plain
-     *     sets do only if hashes may exist), keys that may have expired, and fields of hashes
-     * @throws IllegalStateException if the batch has another record version; this node must then stop
+     * @param operations each a serialized {@code aitta.record.v1.Operation}, not to be changed afterwards
+     * @param nowMillis the primary's wall clock
+     * @param maxBytes the size of the entry, which only an entry with a single operation exceeds by much
+     * @throws RowReader.Failure if the store cannot be read. The evaluator must then be discarded
      */
-    public static Effects apply(
-            byte[] batch, long timestampMillis, long revision, SessionTable sessions, KvReader reader) {
-        Batch decoded;
-        try {
-            decoded = Batches.decode(batch);
-        } catch (InvalidProtocolBufferException e) {
-            var rejected = Rejected.outcome(ErrorReason.MALFORMED_OPERATION, "the batch does not decode");
-            return new WriteSet(timestampMillis, revision, 0, new BatchReads(reader, timestampMillis))
-                    .effects(List.of(rejected.toByteArray()));
+    public Result evaluate(List<byte[]> operations, long nowMillis, long maxBytes) {
+        long aheadMillis = timestampMillis - nowMillis;
+        if (aheadMillis <= 0 || aheadMillis > MAX_AHEAD_MILLIS) {
+            timestampMillis = nowMillis;
         }
-        int count = decoded.getOperationsCount();
-        long now = timeOf(decoded, timestampMillis);
-        var operations = new ArrayList<Optional<Operation>>(count);
-        decoded.getOperationsList().forEach(bytes -> operations.add(OperationValidator.decode(bytes)));
-        var reads = new BatchReads(reader, now);
-        reads.read(operations);
-        var writeSet = new WriteSet(now, revision, count, reads);
-        sessions.forgetUnused(writeSet.timestampMillis());
-        var evaluator = new Evaluator(sessions, writeSet);
-        var outcomes = new ArrayList<byte[]>(count);
-        operations.forEach(operation -> outcomes.add(evaluator.outcomeOf(operation)));
-        return writeSet.effects(outcomes);
+        sessions.forgetUnused(timestampMillis);
+        var batch = new Batch(maxBytes);
+        for (byte[] operation : operations) {
+            if (!batch.add(operation)) {
+                break;
+            }
+        }
+        return batch.finish();
     }
 
-    private static long timeOf(Batch batch, long newestMillis) {
-        long aheadMillis = newestMillis - batch.getTimestampMillis();
-        return aheadMillis > 0 && aheadMillis <= MAX_AHEAD_MILLIS ? newestMillis : batch.getTimestampMillis();
+    /** Reports that the store has applied the oldest pending entry. */
+    public void applied() {
+        pending.removeFirst();
     }
 
-    private byte[] outcomeOf(Optional<Operation> maybe) {
-        if (maybe.isEmpty()) {
-            return Rejected.outcome(ErrorReason.MALFORMED_OPERATION, "the operation does not decode, or lacks its kind, a key or a condition's kind")
-                    .toByteArray();
-        }
-        var operation = maybe.get();
-        if (!operation.hasSession()) {
-            return apply(operation).toByteArray();
-        }
-        int keysChecksum = OperationKeys.checksum(operation);
-        var response = sessions.respond(operation.getSession(), keysChecksum, writeSet.timestampMillis());
-        if (response.isPresent()) {
-            return response.get();
-        }
-        var outcome = apply(operation);
-        var bytes = outcome.toByteArray();
-        if (!outcome.hasRejected()) {
-            sessions.remember(operation.getSession(), keysChecksum, bytes, writeSet.timestampMillis());
+    /** The approximate memory that pending entries take, in bytes. */
+    public long pendingBytes() {
+        long bytes = 0;
+        for (var entry : pending) {
+            bytes += entry.bytes();
         }
         return bytes;
     }
 
-    private Outcome apply(Operation operation) {
-        if (writeSet.changedBytes() > SizeLimits.ENTRY_CHANGES) {
-            return Rejected.outcome(ErrorReason.OVERLOADED, "earlier writes in the same log entry have changed "
-                    + writeSet.changedBytes() + " bytes; try again");
+    private RowReader rowsWithPending() {
+        var rows = store;
+        for (var entry : pending) {
+            rows = entry.rows().over(rows);
         }
-        if (writeSet.reads().fieldBytes() > SizeLimits.ENTRY_READS) {
-            return Rejected.outcome(ErrorReason.OVERLOADED, "earlier operations in the same log entry have read "
-                    + writeSet.reads().fieldBytes() + " bytes of fields; try again");
+        return rows;
+    }
+
+    /** The entry that is being filled. */
+    private final class Batch {
+        private final long maxBytes;
+        private final MeteredRows rows = new MeteredRows(rowsWithPending());
+        private final KeySpace keys = new KeySpace(rows, timestampMillis, revision, mayHoldHashes);
+        private final OperationExecutor executor = new OperationExecutor(keys);
+        private final Effects.Builder effects = Effects.newBuilder();
+        private final List<byte[]> outcomes = new ArrayList<>();
+        private final List<RuntimeException> bugs = new ArrayList<>(0);
+
+        /** The size of the outcomes, which wait in memory until the commit, and of the session records. */
+        private long outcomeBytes;
+
+        Batch(long maxBytes) {
+            this.maxBytes = maxBytes;
         }
-        var outcome = operations.apply(operation);
-        writeSet.endOperation();
-        return outcome;
+
+        /** Returns false if the operation has to wait for the next entry. */
+        boolean add(byte[] encoded) {
+            if (rows.isExhausted()) {
+                return false;
+            }
+            var operation = OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded));
+            if (operation.isPresent()) {
+                return add(operation.get());
+            }
+            String message = "the operation does not decode, or lacks its kind, a key or a condition's kind";
+            return admit(
+                    Rejected.outcome(ErrorReason.MALFORMED_OPERATION, message).toByteArray(), 0);
+        }
+
+        private boolean add(Operation operation) {
+            var stamp = operation.hasSession() ? operation.getSession() : null;
+            int keysChecksum = stamp == null ? 0 : OperationKeys.checksum(operation);
+            if (stamp != null) {
+                var response = sessions.respond(stamp, keysChecksum, timestampMillis);
+                if (response.isPresent()) {
+                    return admit(response.get(), 0);
+                }
+            }
+            keys.begin();
+            var outcome = execute(operation);
+            byte[] encoded = outcome.toByteArray();
+            if (outcome.hasRejected()) {
+                keys.rollBack();
+                return admit(encoded, 0);
+            }
+            int overhead = (stamp == null ? 0 : sessions.overheadOf(stamp))
+                    + (operation.hasMarker() ? operation.getSerializedSize() : 0);
+            if (!admit(encoded, overhead)) {
+                keys.rollBack();
+                return false;
+            }
+            keys.commit();
+            if (operation.hasMarker()) {
+                effects.addMarkers(operation.getMarker());
+            }
+            if (stamp != null) {
+                sessions.remember(stamp, keysChecksum, encoded, timestampMillis);
+            }
+            return true;
+        }
+
+        private Outcome execute(Operation operation) {
+            try {
+                return executor.apply(operation);
+            } catch (MeteredRows.LimitExceeded exceeded) {
+                return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
+            } catch (RowReader.Failure failure) {
+                throw failure;
+            } catch (RuntimeException bug) {
+                bugs.add(bug);
+                return Rejected.outcome(ErrorReason.INTERNAL, "the operation failed and had no effect: " + bug);
+            }
+        }
+
+        /** Adds an outcome, unless that makes the entry too large. The first one always fits. */
+        private boolean admit(byte[] outcome, int overheadBytes) {
+            long bytes = outcomeBytes + outcome.length + overheadBytes;
+            if (!outcomes.isEmpty() && rows.logBytes() + bytes > maxBytes) {
+                return false;
+            }
+            outcomeBytes = bytes;
+            return outcomes.add(outcome);
+        }
+
+        Result finish() {
+            revision = keys.revision();
+            mayHoldHashes = keys.mayHoldHashes();
+            pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes));
+            effects.setTimestampMillis(timestampMillis)
+                    .setRevision(revision)
+                    .setSessionFloorMillis(sessions.floorMillis())
+                    .addAllChanges(keys.changes())
+                    .addAllSessions(sessions.takeUpdates());
+            return new Result(EffectsCodec.encode(effects), outcomes, bugs);
+        }
     }
 }

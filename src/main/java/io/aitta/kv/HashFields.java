@@ -1,20 +1,39 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.proto.record.v1.HashField;
+import io.aitta.proto.record.v1.StoredField;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** The fields of one hash, as of one point in time. */
-public interface HashFields {
+/** Reads the fields of the hash at a key. The caller checks that the key holds a hash and has not expired. */
+public record HashFields(RowReader rows, ByteString key) {
+
     /** The value of a field; empty if the hash has no such field. */
-    Optional<ByteString> value(ByteString name);
+    Optional<ByteString> value(ByteString name) {
+        return Optional.ofNullable(rows.get(RowLayout.field(key, name))).map(this::valueIn);
+    }
 
     /**
-     * Visits fields in the order of their names, whose bytes are compared as unsigned numbers.
+     * Visits fields in the order of their names, as unsigned bytes.
      *
      * @param after begin after this name; null: begin with the first field
      * @param visitor returns whether to continue
      */
-    void visit(ByteString after, Predicate<HashField> visitor);
+    void visit(ByteString after, Predicate<HashField> visitor) {
+        byte[] prefix = RowLayout.field(key, ByteString.EMPTY);
+        byte[] from = after == null ? prefix : RowLayout.after(RowLayout.field(key, after));
+        rows.visit(
+                from,
+                RowLayout.fieldsEnd(KeySpan.ofKey(key)),
+                (rowKey, row) -> visitor.test(HashField.newBuilder()
+                        .setName(UnsafeByteOperations.unsafeWrap(rowKey, prefix.length, rowKey.length - prefix.length))
+                        .setValue(valueIn(row))
+                        .build()));
+    }
+
+    private ByteString valueIn(byte[] row) {
+        return rows.parse(StoredField.parser(), row).getValue();
+    }
 }

@@ -27,10 +27,10 @@ import java.util.Optional;
 
 /** Applies each kind of write to its key, alone or within a transaction. An expired key counts as missing. */
 final class KeyWrites {
-    private final WriteSet writeSet;
+    private final KeySpace keys;
 
-    KeyWrites(WriteSet writeSet) {
-        this.writeSet = writeSet;
+    KeyWrites(KeySpace keys) {
+        this.keys = keys;
     }
 
     /**
@@ -54,21 +54,13 @@ final class KeyWrites {
 
     void set(SetOperation set) {
         long expires = set.getKeepTimeToLive()
-                ? expiryOf(writeSet.current(set.getKey()), 0)
-                : writeSet.expiresAt(set.getTimeToLiveMillis(), set.getExpiresAtMillis());
-        writeSet.put(set.getKey(), set.getValue(), expires);
-    }
-
-    /** Removes a key. This counts as a write even if the key is missing. */
-    void delete(ByteString key) {
-        writeSet.count();
-        if (writeSet.current(key).isPresent()) {
-            writeSet.remove(key);
-        }
+                ? expiryOf(keys.get(set.getKey()), 0)
+                : keys.expiresAt(set.getTimeToLiveMillis(), set.getExpiresAtMillis());
+        keys.put(set.getKey(), set.getValue(), expires);
     }
 
     AppendOutcome append(AppendOperation append) throws Rejected {
-        var current = writeSet.current(append.getKey());
+        var current = keys.get(append.getKey());
         var old = valueOf(current).orElse(ByteString.EMPTY);
         long offset = append.hasOffset() ? append.getOffset() : old.size();
         long most = append.getMaxValueBytes();
@@ -80,9 +72,9 @@ final class KeyWrites {
                             + "; a value has at most " + Long.toUnsignedString(most));
         }
         var value = written(old, append.getValue(), (int) offset);
-        writeSet.put(append.getKey(), value, expiryOf(current, append.getTimeToLiveMillis()));
+        keys.put(append.getKey(), value, expiryOf(current, append.getTimeToLiveMillis()));
         return AppendOutcome.newBuilder()
-                .setVersion(writeSet.version())
+                .setVersion(keys.version())
                 .setLength(value.size())
                 .build();
     }
@@ -96,19 +88,19 @@ final class KeyWrites {
     }
 
     IncrementOutcome increment(IncrementOperation increment) throws Rejected {
-        var current = writeSet.current(increment.getKey());
-        var outcome = IncrementOutcome.newBuilder().setVersion(writeSet.version());
+        var current = keys.get(increment.getKey());
+        var outcome = IncrementOutcome.newBuilder().setVersion(keys.version());
         long expires = expiryOf(current, increment.getTimeToLiveMillis());
         if (increment.hasField()) {
             long fields = fieldsOf(current);
-            var old = writeSet.fields(increment.getKey()).value(increment.getField());
+            var old = keys.field(increment.getKey(), increment.getField());
             var field = HashField.newBuilder()
                     .setName(increment.getField())
                     .setValue(sum(old, increment, outcome))
                     .build();
-            writeSet.putFields(increment.getKey(), List.of(field), old.isPresent() ? fields : fields + 1, expires);
+            keys.putFields(increment.getKey(), List.of(field), old.isPresent() ? fields : fields + 1, expires);
         } else {
-            writeSet.put(increment.getKey(), sum(valueOf(current), increment, outcome), expires);
+            keys.put(increment.getKey(), sum(valueOf(current), increment, outcome), expires);
         }
         return outcome.build();
     }
@@ -165,7 +157,7 @@ final class KeyWrites {
     }
 
     ExpireOutcome expire(ExpireOperation expire) throws Rejected {
-        var current = writeSet.current(expire.getKey());
+        var current = keys.get(expire.getKey());
         if (current.isEmpty()) {
             return ExpireOutcome.getDefaultInstance();
         }
@@ -176,25 +168,23 @@ final class KeyWrites {
             valueOf(current);
             outcome.setValue(value);
         }
-        long expires = writeSet.expiresAt(expire.getTimeToLiveMillis(), expire.getExpiresAtMillis());
+        long expires = keys.expiresAt(expire.getTimeToLiveMillis(), expire.getExpiresAtMillis());
         if (!Conditions.holds(expire, value.getExpiresAtMillis(), expires)) {
             outcome.setNotApplied(true);
         } else if (expires != value.getExpiresAtMillis()) {
-            writeSet.expire(expire.getKey(), value, expires);
+            keys.expire(expire.getKey(), expires);
         }
-        return outcome.setVersion(writeSet.versionOf(expire.getKey())).build();
+        return outcome.setVersion(keys.versionOf(expire.getKey())).build();
     }
 
     HashSetOutcome setFields(HashSetOperation set) throws Rejected {
-        var current = writeSet.current(set.getKey());
+        var current = keys.get(set.getKey());
         long had = fieldsOf(current);
-        writeSet.reads().countFieldRows(set.getKey(), set.getFieldsCount());
-        var old = writeSet.fields(set.getKey());
+
         var changed = new LinkedHashMap<ByteString, HashField>();
         long added = 0;
         for (HashField field : set.getFieldsList()) {
-            boolean isNew = old.value(field.getName()).isEmpty();
-            writeSet.reads().requireFewFieldBytes();
+            boolean isNew = keys.field(set.getKey(), field.getName()).isEmpty();
             if (isNew || !set.getOnlyMissing()) {
                 boolean isFirst = changed.put(field.getName(), field) == null;
                 added += isNew && isFirst ? 1 : 0;
@@ -202,31 +192,29 @@ final class KeyWrites {
         }
         if (!changed.isEmpty()) {
             long expires = expiryOf(current, set.getTimeToLiveMillis());
-            writeSet.putFields(set.getKey(), changed.values(), had + added, expires);
+            keys.putFields(set.getKey(), changed.values(), had + added, expires);
         }
         return HashSetOutcome.newBuilder()
                 .setAdded(added)
-                .setVersion(writeSet.versionOf(set.getKey()))
+                .setVersion(keys.versionOf(set.getKey()))
                 .build();
     }
 
     HashDeleteOutcome deleteFields(HashDeleteOperation delete) throws Rejected {
-        var current = writeSet.current(delete.getKey());
+        var current = keys.get(delete.getKey());
         long had = fieldsOf(current);
-        writeSet.reads().countFieldRows(delete.getKey(), delete.getFieldsCount());
-        var old = writeSet.fields(delete.getKey());
+
         var removed = new ArrayList<HashField>();
         for (ByteString name : new LinkedHashSet<>(delete.getFieldsList())) {
-            if (old.value(name).isPresent()) {
+            if (keys.field(delete.getKey(), name).isPresent()) {
                 removed.add(HashField.newBuilder().setName(name).build());
             }
-            writeSet.reads().requireFewFieldBytes();
         }
-        requireFitting(removed.stream().mapToLong(WriteSet::bytesOf).sum());
+
         if (!removed.isEmpty() && removed.size() == had) {
-            writeSet.remove(delete.getKey());
+            keys.delete(delete.getKey());
         } else if (!removed.isEmpty()) {
-            writeSet.putFields(
+            keys.putFields(
                     delete.getKey(),
                     removed,
                     had - removed.size(),
@@ -234,63 +222,48 @@ final class KeyWrites {
         }
         return HashDeleteOutcome.newBuilder()
                 .setRemoved(removed.size())
-                .setVersion(writeSet.versionOf(delete.getKey()))
+                .setVersion(keys.versionOf(delete.getKey()))
                 .build();
     }
 
-    KeyMoveOutcome move(KeyMoveOperation move) throws Rejected {
-        var from = writeSet.current(move.getKey());
+    KeyMoveOutcome move(KeyMoveOperation move) {
+        var from = keys.get(move.getKey());
         if (from.isEmpty()) {
             return KeyMoveOutcome.getDefaultInstance();
         }
         var outcome = KeyMoveOutcome.newBuilder().setExisted(true);
-        if (move.getOnlyMissing() && writeSet.current(move.getTo()).isPresent()) {
+        if (move.getOnlyMissing() && keys.get(move.getTo()).isPresent()) {
             outcome.setNotApplied(true);
         } else if (!move.getKey().equals(move.getTo())) {
             copy(move.getKey(), from.get(), move.getTo());
             if (!move.getKeep()) {
-                writeSet.remove(move.getKey());
+                keys.delete(move.getKey());
             }
         }
-        return outcome.setVersion(writeSet.versionOf(move.getTo())).build();
+        return outcome.setVersion(keys.versionOf(move.getTo())).build();
     }
 
-    private void copy(ByteString key, StoredValue value, ByteString to) throws Rejected {
+    private void copy(ByteString key, StoredValue value, ByteString to) {
         if (value.getFields() == 0) {
-            writeSet.put(to, value.getValue(), value.getExpiresAtMillis());
+            keys.put(to, value.getValue(), value.getExpiresAtMillis());
             return;
         }
-        writeSet.reads().countFieldRows(key.size() > to.size() ? key : to, value.getFields());
-        var fields = allFields(key);
-        if (writeSet.current(to).isPresent()) {
-            writeSet.remove(to);
-        }
-        writeSet.putFields(to, fields, value.getFields(), value.getExpiresAtMillis());
-    }
-
-    private List<HashField> allFields(ByteString key) throws Rejected {
-        var all = new ArrayList<HashField>();
+        var fields = new ArrayList<HashField>();
         long[] bytes = {0};
-        writeSet.fields(key).visit(null, field -> {
-            all.add(field);
-            bytes[0] += WriteSet.bytesOf(field);
-            return bytes[0] <= SizeLimits.TRANSACTION_CHANGES;
+        keys.fields(key).visit(null, field -> {
+            fields.add(field);
+            bytes[0] += field.getSerializedSize();
+            // More could not be written, and putFields will say so.
+            return bytes[0] <= SizeLimits.OPERATION_CHANGES;
         });
-        requireFitting(bytes[0]);
-        return all;
-    }
-
-    private static void requireFitting(long fieldBytes) throws Rejected {
-        if (fieldBytes > SizeLimits.TRANSACTION_CHANGES) {
-            throw new Rejected(
-                    ErrorReason.REQUEST_TOO_LARGE,
-                    "the fields have more than " + SizeLimits.TRANSACTION_CHANGES
-                            + " bytes, too many to be moved, copied or removed by one operation");
+        if (keys.get(to).isPresent()) {
+            keys.delete(to);
         }
+        keys.putFields(to, fields, value.getFields(), value.getExpiresAtMillis());
     }
 
     /** An existing key keeps its expiry time; a new one gets that of the operation. */
     private long expiryOf(Optional<StoredValue> current, long timeToLiveMillis) {
-        return current.isPresent() ? current.get().getExpiresAtMillis() : writeSet.expiresAt(timeToLiveMillis, 0);
+        return current.isPresent() ? current.get().getExpiresAtMillis() : keys.expiresAt(timeToLiveMillis, 0);
     }
 }

@@ -17,25 +17,24 @@ import io.aitta.proto.v1.ErrorReason;
 
 /** Applies one operation, by itself or as part of a transaction. */
 final class OperationExecutor {
-    private final WriteSet writeSet;
+    private final KeySpace keys;
     private final KeyWrites writes;
 
-    OperationExecutor(WriteSet writeSet) {
-        this.writeSet = writeSet;
-        writes = new KeyWrites(writeSet);
+    OperationExecutor(KeySpace keys) {
+        this.keys = keys;
+        writes = new KeyWrites(keys);
     }
 
-    /** Applies an operation to the write set. If the outcome is a rejection, the write set stays as it was. */
+    /** Runs an operation. If the outcome is a rejection, only a transaction may have written: roll it back. */
     Outcome apply(Operation operation) {
         var outcome = Outcome.newBuilder();
         try {
-            writeSet.reads().requireValues(operation);
+
             switch (operation.getKindCase()) {
                 case SET -> outcome.setSet(set(operation.getSet()));
                 case DELETE -> outcome.setDelete(delete(operation.getDelete()));
                 case TRANSACTION ->
-                    outcome.setTransaction(
-                            new TransactionExecutor(writeSet, writes, this).run(operation.getTransaction()));
+                    outcome.setTransaction(new TransactionExecutor(keys, writes, this).run(operation.getTransaction()));
                 case APPEND -> outcome.setAppend(writes.append(operation.getAppend()));
                 case INCREMENT -> outcome.setIncrement(writes.increment(operation.getIncrement()));
                 case EXPIRE -> outcome.setExpire(writes.expire(operation.getExpire()));
@@ -45,6 +44,7 @@ final class OperationExecutor {
                 case HASH_DELETE -> outcome.setHashDelete(writes.deleteFields(operation.getHashDelete()));
                 case MOVE -> outcome.setMove(writes.move(operation.getMove()));
                 case GET -> outcome.setGet(get(operation.getGet()));
+                case MARKER -> outcome.setMarker(true);
                 case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
             }
         } catch (Rejected rejected) {
@@ -56,7 +56,7 @@ final class OperationExecutor {
     private SetOutcome set(SetOperation set) throws Rejected {
         var outcome = SetOutcome.newBuilder();
         if (set.hasCondition() || set.getReturnPrevious()) {
-            var current = writeSet.current(set.getKey());
+            var current = keys.get(set.getKey());
             if (set.getReturnPrevious()) {
                 KeyWrites.valueOf(current);
                 current.ifPresent(outcome::setPrevious);
@@ -68,18 +68,18 @@ final class OperationExecutor {
             }
         }
         writes.set(set);
-        return outcome.setVersion(writeSet.version()).build();
+        return outcome.setVersion(keys.version()).build();
     }
 
     private DeleteOutcome delete(DeleteOperation delete) throws Rejected {
-        var current = writeSet.current(delete.getKey());
+        var current = keys.get(delete.getKey());
         var outcome = DeleteOutcome.newBuilder().setExisted(current.isPresent());
         if (delete.getReturnPrevious()) {
             KeyWrites.valueOf(current);
             current.ifPresent(outcome::setPrevious);
         }
         if (!delete.hasCondition() || Conditions.holds(delete.getCondition(), current)) {
-            writes.delete(delete.getKey());
+            keys.delete(delete.getKey());
         } else {
             outcome.setNotApplied(true).setVersion(Conditions.versionOf(current));
         }
@@ -91,18 +91,18 @@ final class OperationExecutor {
         if (span.isEmpty()) {
             return DeleteRangeOutcome.getDefaultInstance();
         }
-        writeSet.removeRange(span);
-        return DeleteRangeOutcome.newBuilder().setVersion(writeSet.version()).build();
+        keys.deleteRange(span);
+        return DeleteRangeOutcome.newBuilder().setVersion(keys.version()).build();
     }
 
     private RemoveExpiredOutcome removeExpired(RemoveExpiredOperation removeExpired) {
-        int mostLookedAt = Math.min(removeExpired.getLimit(), writeSet.due());
         int lookedAt = 0;
         int removed = 0;
-        while (lookedAt < mostLookedAt && writeSet.changedBytes() <= SizeLimits.ENTRY_CHANGES) {
+        for (var entry : keys.dueEntries(removeExpired.getLimit())) {
             lookedAt++;
-            if (writeSet.removeNextDue()) {
-                removed++;
+            removed += keys.deleteDue(entry) ? 1 : 0;
+            if (keys.shouldYield()) {
+                break;
             }
         }
         return RemoveExpiredOutcome.newBuilder()
@@ -112,13 +112,13 @@ final class OperationExecutor {
     }
 
     private GetOutcome get(GetOperation get) throws Rejected {
-        var outcome = writeSet.current(get.getKey())
-                .map(value -> FieldReads.outcome(get, value, writeSet.fields(get.getKey())))
+        var outcome = keys.get(get.getKey())
+                .map(value -> FieldReads.outcome(get, value, keys.fields(get.getKey())))
                 .orElse(GetOutcome.getDefaultInstance());
-        if (outcome.getSerializedSize() > TransactionExecutor.MAX_RESULT_BYTES) {
+        if (outcome.getSerializedSize() > SizeLimits.OUTCOME) {
             throw new Rejected(
                     ErrorReason.RESPONSE_TOO_LARGE,
-                    "the fields have more than " + TransactionExecutor.MAX_RESULT_BYTES + " bytes; get fewer");
+                    "the fields have more than " + SizeLimits.OUTCOME + " bytes; get fewer");
         }
         return outcome;
     }

@@ -1,16 +1,11 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
-import java.util.List;
-import java.util.Set;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /** Finds the keys that an operation uses. The operations must be complete: see {@link OperationValidator}. */
@@ -42,62 +37,8 @@ final class OperationKeys {
             case HASH_DELETE -> operation.getHashDelete().getKey();
             case MOVE -> operation.getMove().getKey();
             case GET -> operation.getGet().getKey();
-            case TRANSACTION, DELETE_RANGE, REMOVE_EXPIRED, KIND_NOT_SET -> ByteString.EMPTY;
+            case TRANSACTION, DELETE_RANGE, REMOVE_EXPIRED, MARKER, KIND_NOT_SET -> ByteString.EMPTY;
         };
-    }
-
-    /**
-     * Adds the keys whose values from before the batch the operation depends on.
-     *
-     * @param ofPlainSets whether plain sets depend on them too
-     */
-    static void addRead(Operation operation, boolean ofPlainSets, Set<ByteString> keys) {
-        if (ofPlainSets || !operation.hasSet() || readsItsKey(operation.getSet())) {
-            forEach(operation, keys::add);
-        }
-    }
-
-    private static boolean readsItsKey(SetOperation set) {
-        // A new expiry time replaces the old one in the expiry index.
-        boolean expires = set.getTimeToLiveMillis() != 0 || set.getExpiresAtMillis() != 0;
-        return expires || set.hasCondition() || set.getReturnPrevious() || set.getKeepTimeToLive();
-    }
-
-    /**
-     * Visits the keys whose old values the operation needs in full. Of other keys it needs at most the version, the
-     * expiry and the number of fields.
-     */
-    static void forEachValueRead(Operation operation, Consumer<ByteString> action) {
-        switch (operation.getKindCase()) {
-            case SET -> {
-                var set = operation.getSet();
-                if (set.getReturnPrevious() || set.getCondition().hasValue()) {
-                    action.accept(set.getKey());
-                }
-            }
-            case DELETE -> {
-                var delete = operation.getDelete();
-                if (delete.getReturnPrevious() || delete.getCondition().hasValue()) {
-                    action.accept(delete.getKey());
-                }
-            }
-            case TRANSACTION -> {
-                var transaction = operation.getTransaction();
-                transaction.getComparesList().stream()
-                        .filter(Compare::hasValue)
-                        .forEach(compare -> action.accept(compare.getKey()));
-                Stream.of(transaction.getThenWritesList(), transaction.getElseWritesList())
-                        .flatMap(List::stream)
-                        .filter(write -> !write.hasSet() && !write.hasDelete())
-                        .forEach(write -> action.accept(keyOf(write)));
-                transaction.getOperationsList().forEach(part -> forEachValueRead(part, action));
-            }
-            // A new time to live is written with the value.
-            case APPEND, INCREMENT, EXPIRE, GET -> forEach(operation, action);
-            case MOVE -> action.accept(operation.getMove().getKey());
-            case HASH_SET, HASH_DELETE, DELETE_RANGE, REMOVE_EXPIRED -> {}
-            case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
-        }
     }
 
     /**
@@ -108,6 +49,14 @@ final class OperationKeys {
         var crc = new CRC32C();
         if (operation.hasDeleteRange()) {
             add(crc, operation.getDeleteRange());
+        } else if (operation.hasMarker()) {
+            // As a range, so that it differs from an operation on a key of this name.
+            add(
+                    crc,
+                    DeleteRangeOperation.newBuilder()
+                            .setFrom(operation.getMarker())
+                            .setTo(operation.getMarker())
+                            .build());
         } else {
             forEach(operation, key -> add(crc, key));
         }
@@ -123,7 +72,7 @@ final class OperationKeys {
             }
             case TRANSACTION -> forEach(operation.getTransaction(), action);
             // The content of the range does not matter, and the expiry index finds the expired keys.
-            case DELETE_RANGE, REMOVE_EXPIRED -> {}
+            case DELETE_RANGE, REMOVE_EXPIRED, MARKER -> {}
             case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
         }
     }

@@ -21,7 +21,7 @@ final class OperationValidator {
     /** Empty if the bytes are not an operation that can be applied. */
     static Optional<Operation> decode(ByteString bytes) {
         try {
-            return Optional.of(Batches.parse(Operation.parser(), bytes)).filter(OperationValidator::isComplete);
+            return Optional.of(Protos.parse(Operation.parser(), bytes)).filter(OperationValidator::isComplete);
         } catch (InvalidProtocolBufferException e) {
             return Optional.empty();
         }
@@ -49,6 +49,7 @@ final class OperationValidator {
                         && operation.getHashSet().getFieldsCount() > 0
                         && operation.getHashSet().getFieldsList().stream().allMatch(HashField::hasValue);
             case HASH_DELETE -> hasKey && operation.getHashDelete().getFieldsCount() > 0;
+            case MARKER -> !operation.getMarker().isEmpty();
             case KIND_NOT_SET -> false;
         };
     }
@@ -75,7 +76,8 @@ final class OperationValidator {
                 && !operation.hasSession()
                 && !operation.hasTransaction()
                 && !operation.hasDeleteRange()
-                && !operation.hasRemoveExpired();
+                && !operation.hasRemoveExpired()
+                && !operation.hasMarker();
     }
 
     private static boolean isComplete(TransactionWrite write) {

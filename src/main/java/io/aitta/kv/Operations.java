@@ -19,7 +19,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Encodes writes of clients. The bytes are made once, here, and travel unchanged through journal and replication to
+ * Encodes writes of clients. The bytes are made once, here, and travel unchanged to the primary's
  * {@link Evaluator}. The caller checks the sizes.
  *
  * <p>{@code session} is null for an operation that is not protected against being applied twice. A stamp names one
@@ -132,10 +132,9 @@ public final class Operations {
         return marker(name, null);
     }
 
-    /** The same with a number in a session, or null. Its outcome is that of the removal of a range. */
+    /** The same with a number in a session, or null. */
     public static byte[] marker(ByteString name, SessionStamp session) {
-        // The range has no keys, so nothing is removed.
-        return deleteRange(new KeySpan(name, name), session);
+        return encode(Operation.newBuilder().setMarker(name), session);
     }
 
     /**

@@ -2,25 +2,32 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.RememberedOutcome;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.record.v1.SessionUpdate;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.v1.ErrorReason;
+import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The sessions of one partition, with the outcomes of operations that were applied. It is part of the replicated state,
- * so it depends only on the stamps and the timestamps of batches.
+ * The sessions of one partition, with the outcomes of operations that were applied. Only the primary has it in
+ * memory. Each log entry writes one row for each session that it uses, with the new outcomes alone, so a write costs a
+ * few bytes however many outcomes are unacknowledged. A row's slot is reused once all its outcomes are acknowledged,
+ * which leaves the store neither tombstones nor garbage to compact.
  *
  * <p>Promise: an operation with a stamp is applied at most once, for ever, although memory is bounded. An operation
  * that may have been applied and forgotten is rejected ({@link ErrorReason#SESSION_EXPIRED}). Outcomes are
@@ -52,8 +59,10 @@ public final class SessionTable {
     /** A session that has written nothing for this time, measured by the timestamps of the batches, is forgotten. */
     public static final long MAX_UNUSED_MILLIS = 24 * 3_600_000L;
 
-    /** The maximum size of an outcome. The largest ones have a value or the results of a transaction. */
-    private static final int LARGEST_OUTCOME_BYTES = TransactionExecutor.MAX_RESULT_BYTES;
+    /** The maximum bytes that a log entry needs in addition to an outcome, and for a session that it uses. */
+    private static final int OUTCOME_OVERHEAD = 32;
+
+    private static final int UPDATE_OVERHEAD = 48;
 
     /**
      * A session may exceed its own limits by the last outcomes that were admitted, and by the reserve for its first
@@ -63,9 +72,9 @@ public final class SessionTable {
      * @param outcomesPerSession maximum unacknowledged outcomes of one session
      * @param outcomesPerRequest maximum operations of one request, whose keys may all be in this partition
      * @param outcomes maximum outcomes of all sessions, more than one session can have
-     * @param bytesPerSession maximum bytes of the outcomes of one session. A session is one row of the store, which has
-     *     to fit into one message between nodes (2 MiB)
-     * @param bytes the same for all sessions together; more than one session can have
+     * @param bytesPerSession maximum bytes of the outcomes of one session
+     * @param bytes the same for all sessions together, more than one session can have. Acknowledged outcomes count
+     *     until their row is free
      */
     record Limits(
             int sessions,
@@ -81,47 +90,51 @@ public final class SessionTable {
     private final Limits limits;
     private final Map<ByteString, Session> sessions = new HashMap<>();
     private final TreeSet<Session> byUse = new TreeSet<>(Session.BY_USE);
-    private final Set<ByteString> changed = new LinkedHashSet<>();
+    private final Set<Session> changed = new LinkedHashSet<>();
+    private final List<SessionUpdate> updates = new ArrayList<>();
     private int outcomes;
     private long bytes;
     private long floorMillis;
 
-    /**
-     * @param rows the sessions by client id, as {@link #takeChanges()} returned them
-     * @param floorMillis the value of {@link #floorMillis()} at that time
-     */
-    public SessionTable(Map<ByteString, StoredSession> rows, long floorMillis) {
-        this(rows, floorMillis, Limits.DEFAULT);
-    }
-
-    SessionTable(Map<ByteString, StoredSession> rows, long floorMillis, Limits limits) {
+    /** Loads the sessions from a partition's rows. {@code floorMillis} is {@link #floorMillis()} as of these rows. */
+    SessionTable(RowReader rows, long floorMillis, Limits limits) {
         this.limits = limits;
         this.floorMillis = floorMillis;
-        rows.forEach((client, row) -> {
-            var session = new Session(client, row);
-            sessions.put(client, session);
+        rows.visit(RowLayout.start(RowLayout.SESSION), RowLayout.end(RowLayout.SESSION), (key, row) -> {
+            sessions.computeIfAbsent(RowLayout.clientIdOf(key), Session::new)
+                    .load(RowLayout.slotOf(key), rows.parse(StoredSession.parser(), row));
+            return true;
+        });
+        for (var session : sessions.values()) {
+            session.acknowledge(0);
             byUse.add(session);
             outcomes += session.outcomes.size();
-            bytes += session.bytes;
-        });
+            bytes += session.rowBytes;
+        }
     }
 
     /**
      * All sessions forgotten so far began before this time; 0 if none was forgotten. Must be stored together with the
      * rows.
      */
-    public long floorMillis() {
+    long floorMillis() {
         return floorMillis;
     }
 
-    /** The sessions that changed since the last call, by client id; empty if the session was forgotten. */
-    public Map<ByteString, Optional<StoredSession>> takeChanges() {
-        var rows = new LinkedHashMap<ByteString, Optional<StoredSession>>();
-        for (ByteString client : changed) {
-            rows.put(client, Optional.ofNullable(sessions.get(client)).map(Session::toRow));
-        }
+    /** Returns the row writes for all that has happened since the last call. */
+    List<SessionUpdate> takeUpdates() {
+        changed.forEach(session -> updates.add(session.takeUpdate()));
+        var taken = List.copyOf(updates);
         changed.clear();
-        return rows;
+        updates.clear();
+        return taken;
+    }
+
+    /** The bytes that remembering an outcome adds to the next log entry, apart from the outcome itself. */
+    int overheadOf(SessionStamp stamp) {
+        boolean hasUpdate = changed.contains(sessions.get(stamp.getClientId()));
+        return OUTCOME_OVERHEAD
+                + (hasUpdate ? 0 : UPDATE_OVERHEAD + stamp.getClientId().size());
     }
 
     /**
@@ -151,8 +164,10 @@ public final class SessionTable {
             return hasCapacity(session, stamp) ? Optional.empty() : Optional.of(full());
         }
         if (known.getKeysChecksum() != keysChecksum) {
-            return Optional.of(Rejected.outcome(ErrorReason.SESSION_REUSED, "sequence " + stamp.getSequence() + ", item " + stamp.getItem()
-                            + " was used for other keys; every operation needs its own")
+            return Optional.of(Rejected.outcome(
+                            ErrorReason.SESSION_REUSED,
+                            "sequence " + stamp.getSequence() + ", item " + stamp.getItem()
+                                    + " was used for other keys; every operation needs its own")
                     .toByteArray());
         }
         use(session, stamp, timestampMillis);
@@ -160,18 +175,24 @@ public final class SessionTable {
     }
 
     private boolean hasCapacity(Session session, SessionStamp stamp) {
+        if (session.rowBytes > limits.bytes && session.rowBytesAfter(stamp.getAcknowledgedBelow()) > limits.bytes) {
+            // Its rows mix acknowledged outcomes with later ones, and would grow without bound.
+            return false;
+        }
         var kept = session.keptAfter(stamp.getAcknowledgedBelow());
         boolean first = stamp.getSequence() == stamp.getAcknowledgedBelow();
         return first
                 ? kept.outcomes < limits.outcomesPerSession + limits.outcomesPerRequest
-                        && kept.bytes < limits.bytesPerSession + LARGEST_OUTCOME_BYTES
+                        && kept.bytes < limits.bytesPerSession + SizeLimits.OUTCOME
                 : kept.outcomes < limits.outcomesPerSession && kept.bytes < limits.bytesPerSession;
     }
 
     private byte[] full() {
-        return Rejected.outcome(ErrorReason.SESSION_FULL, "the session has " + limits.outcomesPerSession
-                        + " unacknowledged outcomes in this partition, or " + limits.bytesPerSession
-                        + " bytes of them; raise acknowledged_below")
+        return Rejected.outcome(
+                        ErrorReason.SESSION_FULL,
+                        "the session has " + limits.outcomesPerSession
+                                + " unacknowledged outcomes in this partition, or " + limits.bytesPerSession
+                                + " bytes of them; raise acknowledged_below")
                 .toByteArray();
     }
 
@@ -179,25 +200,23 @@ public final class SessionTable {
     void remember(SessionStamp stamp, int keysChecksum, byte[] outcome, long timestampMillis) {
         var session = sessions.get(stamp.getClientId());
         if (session == null) {
-            // A copy: the stamp's bytes are a view of the whole batch.
+            // A copy: the stamp's bytes are a view of the whole operation.
             var client = ByteString.copyFrom(stamp.getClientId().toByteArray());
-            session = new Session(client, StoredSession.getDefaultInstance());
+            session = new Session(client);
             sessions.put(client, session);
             byUse.add(session);
         }
         use(session, stamp, timestampMillis);
-        session.outcomes.put(
-                Place.of(stamp),
-                RememberedOutcome.newBuilder()
-                        .setSequence(stamp.getSequence())
-                        .setItem(stamp.getItem())
-                        .setKeysChecksum(keysChecksum)
-                        .setOutcome(UnsafeByteOperations.unsafeWrap(outcome))
-                        .build());
+        session.add(RememberedOutcome.newBuilder()
+                .setSequence(stamp.getSequence())
+                .setItem(stamp.getItem())
+                .setKeysChecksum(keysChecksum)
+                .setOutcome(UnsafeByteOperations.unsafeWrap(outcome))
+                .build());
         outcomes++;
         bytes += outcome.length;
-        session.bytes += outcome.length;
-        while (sessions.size() > limits.sessions || outcomes > limits.outcomes || bytes > limits.bytes) {
+        while (sessions.size() > 1
+                && (sessions.size() > limits.sessions || outcomes > limits.outcomes || bytes > limits.bytes)) {
             forget(byUse.first() == session ? byUse.higher(session) : byUse.first());
         }
     }
@@ -208,8 +227,10 @@ public final class SessionTable {
                 || idBytes > MAX_CLIENT_ID_BYTES
                 || stamp.getSequence() < 1
                 || stamp.getAcknowledgedBelow() < 0) {
-            return Optional.of(Rejected.outcome(ErrorReason.INVALID_SESSION, "a session needs a client id of 1 to "
-                    + MAX_CLIENT_ID_BYTES + " bytes (16 random ones) and a sequence from 1"));
+            return Optional.of(Rejected.outcome(
+                    ErrorReason.INVALID_SESSION,
+                    "a session needs a client id of 1 to " + MAX_CLIENT_ID_BYTES
+                            + " bytes (16 random ones) and a sequence from 1"));
         }
         if (stamp.getStartedMillis() < 0
                 || stamp.getStartedMillis() > Math.max(floorMillis, timestampMillis + MAX_AHEAD_MILLIS)) {
@@ -253,20 +274,22 @@ public final class SessionTable {
             byUse.add(session);
         }
         session.startedMillis = Math.max(session.startedMillis, stamp.getStartedMillis());
-        var before = session.kept();
+        outcomes -= session.outcomes.size();
+        bytes -= session.rowBytes;
         session.acknowledge(stamp.getAcknowledgedBelow());
-        outcomes -= before.outcomes - session.outcomes.size();
-        bytes -= before.bytes - session.bytes;
-        changed.add(session.client);
+        outcomes += session.outcomes.size();
+        bytes += session.rowBytes;
+        changed.add(session);
     }
 
     private void forget(Session session) {
         byUse.remove(session);
         sessions.remove(session.client);
         outcomes -= session.outcomes.size();
-        bytes -= session.bytes;
+        bytes -= session.rowBytes;
         floorMillis = Math.max(floorMillis, session.startedMillis + 1);
-        changed.add(session.client);
+        changed.remove(session);
+        updates.add(session.deletion());
     }
 
     /** The number of a session's outcomes that are remembered, and their bytes. */
@@ -284,8 +307,10 @@ public final class SessionTable {
         }
     }
 
+    /** A row in the store. It is free when the client has acknowledged {@code lastSequence}. */
+    private record Row(int slot, long lastSequence, long bytes) {}
+
     private static final class Session {
-        // The client id decides between sessions used at the same time, so that all replicas forget the same one.
         static final Comparator<Session> BY_USE = Comparator.<Session>comparingLong(session -> session.lastUsedMillis)
                 .thenComparing(session -> session.client, ByteString.unsignedLexicographicalComparator());
 
@@ -297,15 +322,58 @@ public final class SessionTable {
         /** The size of the session's outcomes in bytes. */
         long bytes;
 
-        Session(ByteString client, StoredSession row) {
+        /** The rows that are in use, the next one to become free first. */
+        private final PriorityQueue<Row> rows = new PriorityQueue<>(Comparator.comparingLong(Row::lastSequence));
+
+        private final BitSet usedSlots = new BitSet();
+
+        /** Slots whose rows have become free, but are still in the store. */
+        private final BitSet freedSlots = new BitSet();
+
+        /** The outcomes that are in no row yet. */
+        private final List<RememberedOutcome> unwritten = new ArrayList<>();
+
+        /** The size of the outcomes in {@link #rows} and {@link #unwritten}, acknowledged or not. */
+        long rowBytes;
+
+        Session(ByteString client) {
             this.client = client;
-            lastUsedMillis = row.getLastUsedMillis();
-            acknowledgedBelow = row.getAcknowledgedBelow();
-            startedMillis = row.getStartedMillis();
-            for (RememberedOutcome outcome : row.getOutcomesList()) {
-                outcomes.put(new Place(outcome.getSequence(), outcome.getItem()), outcome);
-                bytes += outcome.getOutcome().size();
+        }
+
+        void load(int slot, StoredSession row) {
+            lastUsedMillis = Math.max(lastUsedMillis, row.getLastUsedMillis());
+            acknowledgedBelow = Math.max(acknowledgedBelow, row.getAcknowledgedBelow());
+            startedMillis = Math.max(startedMillis, row.getStartedMillis());
+            row.getOutcomesList().forEach(this::add);
+            assignUnwritten(slot);
+        }
+
+        void add(RememberedOutcome outcome) {
+            outcomes.put(new Place(outcome.getSequence(), outcome.getItem()), outcome);
+            unwritten.add(outcome);
+            bytes += outcome.getOutcome().size();
+            rowBytes += outcome.getOutcome().size();
+        }
+
+        private void assignUnwritten(int slot) {
+            // A row without outcomes records that a duplicate has used the session. The next update replaces it.
+            long lastSequence = -1;
+            long size = 0;
+            for (var outcome : unwritten) {
+                lastSequence = Math.max(lastSequence, outcome.getSequence());
+                size += outcome.getOutcome().size();
             }
+            rows.add(new Row(slot, lastSequence, size));
+            usedSlots.set(slot);
+            unwritten.clear();
+        }
+
+        long rowBytesAfter(long below) {
+            return rowBytes
+                    - rows.stream()
+                            .filter(row -> row.lastSequence < below)
+                            .mapToLong(Row::bytes)
+                            .sum();
         }
 
         /** Returns the number and size of the outcomes that remain once those below a sequence are acknowledged. */
@@ -323,11 +391,15 @@ public final class SessionTable {
         }
 
         void acknowledge(long below) {
-            if (below > acknowledgedBelow) {
-                acknowledgedBelow = below;
-                var going = outcomes.headMap(new Place(below, 0));
-                bytes -= bytesOf(going);
-                going.clear();
+            acknowledgedBelow = Math.max(acknowledgedBelow, below);
+            var acknowledged = outcomes.headMap(new Place(acknowledgedBelow, 0));
+            bytes -= bytesOf(acknowledged);
+            acknowledged.clear();
+            while (!rows.isEmpty() && rows.peek().lastSequence < acknowledgedBelow) {
+                var free = rows.remove();
+                usedSlots.clear(free.slot);
+                freedSlots.set(free.slot);
+                rowBytes -= free.bytes;
             }
         }
 
@@ -339,13 +411,32 @@ public final class SessionTable {
             return sum;
         }
 
-        StoredSession toRow() {
-            return StoredSession.newBuilder()
+        SessionUpdate takeUpdate() {
+            int slot = freedSlots.isEmpty() ? usedSlots.nextClearBit(0) : freedSlots.nextSetBit(0);
+            freedSlots.clear(slot);
+            var row = StoredSession.newBuilder()
                     .setLastUsedMillis(lastUsedMillis)
                     .setAcknowledgedBelow(acknowledgedBelow)
-                    .addAllOutcomes(outcomes.values())
                     .setStartedMillis(startedMillis)
+                    .addAllOutcomes(unwritten);
+            assignUnwritten(slot);
+            return deleteFreed()
+                    .setSlot(slot)
+                    .setRow(row.build().toByteString())
                     .build();
+        }
+
+        /** Deletes all rows. The session must not be used afterwards. */
+        SessionUpdate deletion() {
+            freedSlots.or(usedSlots);
+            return deleteFreed().build();
+        }
+
+        private SessionUpdate.Builder deleteFreed() {
+            var update = SessionUpdate.newBuilder().setClientId(client);
+            freedSlots.stream().forEach(update::addDeletedSlots);
+            freedSlots.clear();
+            return update;
         }
     }
 }

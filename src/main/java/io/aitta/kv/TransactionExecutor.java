@@ -14,20 +14,15 @@ import java.util.List;
  * operations. If one of these is rejected, the others are still done.
  */
 final class TransactionExecutor {
-    /**
-     * The maximum size of the results of all writes together. This is enough for one value of maximum size and a few
-     * thousand results without a value. A session row with such an outcome still fits into one message between nodes.
-     */
-    static final int MAX_RESULT_BYTES = 640 << 10;
 
-    private final WriteSet writeSet;
+    private final KeySpace keys;
     private final KeyWrites writes;
     private final OperationExecutor operations;
     private final TransactionOutcome.Builder outcome = TransactionOutcome.newBuilder();
     private long resultBytes;
 
-    TransactionExecutor(WriteSet writeSet, KeyWrites writes, OperationExecutor operations) {
-        this.writeSet = writeSet;
+    TransactionExecutor(KeySpace keys, KeyWrites writes, OperationExecutor operations) {
+        this.keys = keys;
         this.writes = writes;
         this.operations = operations;
     }
@@ -35,24 +30,17 @@ final class TransactionExecutor {
     TransactionOutcome run(TransactionOperation transaction) throws Rejected {
         boolean succeeded = true;
         for (var compare : transaction.getComparesList()) {
-            succeeded &= Conditions.holds(compare, writeSet.current(compare.getKey()));
+            succeeded &= Conditions.holds(compare, keys.get(compare.getKey()));
         }
         outcome.setSucceeded(succeeded);
-        writeSet.begin();
-        try {
-            if (succeeded) {
-                write(transaction.getThenWritesList(), "then");
-                operate(transaction);
-            } else {
-                write(transaction.getElseWritesList(), "else");
-            }
-        } catch (Rejected rejected) {
-            writeSet.rollBack();
-            throw rejected;
+        if (succeeded) {
+            write(transaction.getThenWritesList(), "then");
+            operate(transaction);
+        } else {
+            write(transaction.getElseWritesList(), "else");
         }
-        writeSet.commit();
-        if (writeSet.hasWritten()) {
-            outcome.setVersion(writeSet.version());
+        if (keys.hasWritten()) {
+            outcome.setVersion(keys.version());
         }
         return outcome.build();
     }
@@ -79,27 +67,20 @@ final class TransactionExecutor {
 
     private void requireCapacity(int moreResultBytes) throws Rejected {
         resultBytes += moreResultBytes;
-        if (resultBytes > MAX_RESULT_BYTES) {
+        if (resultBytes > SizeLimits.OUTCOME) {
             throw new Rejected(
                     ErrorReason.RESPONSE_TOO_LARGE,
-                    "the results of the transaction have more than " + MAX_RESULT_BYTES + " bytes; get less");
-        }
-        writeSet.reads().requireFewFieldBytes();
-        if (writeSet.changedBytesSinceBegin() > SizeLimits.TRANSACTION_CHANGES) {
-            throw new Rejected(
-                    ErrorReason.REQUEST_TOO_LARGE,
-                    "the transaction would write more than " + SizeLimits.TRANSACTION_CHANGES
-                            + " bytes, each value counted as often as it changes; divide it");
+                    "the results of the transaction have more than " + SizeLimits.OUTCOME + " bytes; get less");
         }
     }
 
     private WriteResult write(TransactionWrite write) throws Rejected {
         var key = OperationKeys.keyOf(write);
-        var before = writeSet.current(key);
+        var before = keys.get(key);
         var result = WriteResult.newBuilder().setExisted(before.isPresent());
         switch (write.getKindCase()) {
             case SET -> writes.set(write.getSet());
-            case DELETE -> writes.delete(key);
+            case DELETE -> keys.delete(key);
             case APPEND -> result.setLength(writes.append(write.getAppend()).getLength());
             case INCREMENT ->
                 result.setNumber(writes.increment(write.getIncrement()).getValue());
@@ -110,6 +91,6 @@ final class TransactionExecutor {
             }
             case KIND_NOT_SET -> throw new AssertionError("a write without a kind is rejected earlier");
         }
-        return result.setVersion(writeSet.versionOf(key)).build();
+        return result.setVersion(keys.versionOf(key)).build();
     }
 }

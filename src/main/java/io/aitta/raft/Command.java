@@ -6,7 +6,7 @@ public sealed interface Command {
     record Noop() implements Command {}
 
     /**
-     * Writes of clients. The protocol never looks inside.
+     * The effects of clients' writes. The protocol never looks inside.
      *
      * @param batch not to be changed
      */

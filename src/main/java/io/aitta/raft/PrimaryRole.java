@@ -68,13 +68,20 @@ final class PrimaryRole {
     // ---- proposals ----------------------------------------------------------------------------------------------
 
     void propose(byte[] batch, Ready ready, long now) {
-        if (mayAppend(raft.state.membership(), ready)) {
-            if (log.lastIndex().value() - raft.commit().value() >= config.maxUncommitted()) {
-                ready.decline(Effect.Reason.WINDOW_FULL, config.maxUncommitted() + " entries are uncommitted");
-            } else {
-                accept(new Command.Data(batch), ready, now);
-            }
+        if (mayPropose(ready)) {
+            accept(new Command.Data(batch), ready, now);
         }
+    }
+
+    boolean mayPropose(Ready ready) {
+        if (!mayAppend(raft.state.membership(), ready)) {
+            return false;
+        }
+        boolean isFull = log.lastIndex().value() - raft.commit().value() >= config.maxUncommitted();
+        if (isFull) {
+            ready.decline(Effect.Reason.WINDOW_FULL, config.maxUncommitted() + " entries are uncommitted");
+        }
+        return !isFull;
     }
 
     void change(Input.Change change, Ready ready, long now) {
@@ -82,7 +89,8 @@ final class PrimaryRole {
         var node = change.node();
         if (!raft.rules.changeMayBegin(log.membershipIndex(), termStart, raft.commit())) {
             ready.decline(
-                    Effect.Reason.CHANGE_IN_PROGRESS, "the membership at " + log.membershipIndex() + " is not committed");
+                    Effect.Reason.CHANGE_IN_PROGRESS,
+                    "the membership at " + log.membershipIndex() + " is not committed");
         } else if (change instanceof Input.Change.AddLearner && old.contains(node)) {
             ready.decline(Effect.Reason.ALREADY_A_MEMBER, node + " belongs to the group already");
         } else if (change instanceof Input.Change.Promote && !old.isLearner(node)) {
@@ -142,7 +150,8 @@ final class PrimaryRole {
                 boolean needsSnapshot = peer != null && peer.mode == Progress.Mode.SNAPSHOT;
                 boolean reachable = !raft.unreachable.contains(node);
                 members.put(
-                        node, new GroupStatus.Peer(matchOf(node), reachable, needsSnapshot, reachable && isCaughtUp(node)));
+                        node,
+                        new GroupStatus.Peer(matchOf(node), reachable, needsSnapshot, reachable && isCaughtUp(node)));
             }
         }
         return new GroupStatus(raft.rules.changeMayBegin(log.membershipIndex(), termStart, raft.commit()), members);

@@ -184,6 +184,14 @@ public final class RaftNode {
         return ready;
     }
 
+    /** Why an {@link Input.Propose} would be declined now; empty if it would be accepted. Changes nothing. */
+    public Optional<Effect.Declined> checkProposal() {
+        var ready = new Ready();
+        return requirePrimary(ready) && primary.mayPropose(ready)
+                ? Optional.empty()
+                : Optional.of((Effect.Declined) ready.effects().get(0));
+    }
+
     /** The time at which this replica needs the next {@link Input.WakeUp}; {@link Long#MAX_VALUE}: never. */
     public long wakeAtNanos() {
         return primary != null ? primary.wakeAt() : electionAt;

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.MemoryState;
 import io.aitta.partition.replica.PartitionAccess;
@@ -158,7 +157,7 @@ public final class FakePartitions implements PartitionAccess {
         private long index;
 
         synchronized WriteReply.Done apply(byte[] operation) {
-            var outcomes = stored.applyBatch(Batches.encode(nowMillis(), List.of(operation)));
+            var outcomes = stored.apply(nowMillis(), List.of(operation));
             return new WriteReply.Done(outcomes.get(0).toByteArray(), ++index);
         }
 
@@ -171,7 +170,7 @@ public final class FakePartitions implements PartitionAccess {
         }
 
         synchronized Map<ByteString, StoredValue> copy() {
-            return Map.copyOf(stored.values);
+            return Map.copyOf(stored.values());
         }
     }
 }

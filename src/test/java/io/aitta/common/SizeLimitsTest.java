@@ -2,9 +2,7 @@ package io.aitta.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
-import io.aitta.kv.Batches;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -12,14 +10,14 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Checks that data of the maximum size fits into the message or row that has to hold it. */
 class SizeLimitsTest {
     @Test
     void aMessageOfEntriesFitsIntoOneRowHoweverSmallTheyAre() {
-        for (int size : new int[] {0, 1, 100, 10_000, SizeLimits.BATCH}) {
+        for (int size : new int[] {0, 1, 100, 10_000, SizeLimits.OPERATION}) {
             var entries = new ArrayList<Entry>();
             long bytes = 0;
             while (true) {
@@ -41,17 +39,21 @@ class SizeLimitsTest {
     }
 
     @Test
-    void aBatchOfTheLargestSizeFitsIntoAMessageOfEntries() {
-        int operations = SizeLimits.BATCH / (1 + Batches.overheadBytes(1) - Batches.overheadBytes(0));
-        var batch = Batches.encode(Long.MAX_VALUE, Collections.nCopies(operations, new byte[1]));
-        assertThat(batch.length + SizeLimits.ENTRY_OVERHEAD).isLessThanOrEqualTo(SizeLimits.APPEND);
-        assertThat(ByteString.copyFrom(batch).size()).isGreaterThan(operations);
+    void theLargestEntryFitsIntoARowAndIntoAMessage() {
+        var entry = new Entry(
+                new LogIndex(Long.MAX_VALUE / 2),
+                new Term(Long.MAX_VALUE / 2),
+                new Command.Data(new byte[SizeLimits.ENTRY]));
+
+        assertThat(BinlogCodec.encode(new BinlogEvent.Appended(List.of(entry))))
+                .hasSizeLessThanOrEqualTo(SizeLimits.BINLOG_ROW);
+        assertThat(SizeLimits.ENTRY).isLessThan(SizeLimits.FRAME * 95 / 100);
     }
 
     @Test
     void whatOneEntryChangesFitsIntoAMessageBehindAnotherChunk() {
         int chunkBefore = 256 << 10;
-        assertThat(chunkBefore + SizeLimits.ENTRY_CHANGES + SizeLimits.TRANSACTION_CHANGES)
+        assertThat(chunkBefore + Math.max(SizeLimits.BATCH, SizeLimits.OPERATION_CHANGES))
                 .isLessThan(SizeLimits.FRAME * 95 / 100);
         assertThat(SizeLimits.MESSAGE + SizeLimits.APPEND).isLessThan(SizeLimits.FRAME);
     }

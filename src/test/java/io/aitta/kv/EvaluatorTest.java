@@ -1,16 +1,17 @@
 package io.aitta.kv;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.AppendOperation;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.StoredChanges;
-import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
@@ -20,8 +21,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
+import java.util.function.BiPredicate;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Size;
@@ -37,8 +37,8 @@ class EvaluatorTest {
                 .extracting(outcome -> outcome.getSet().getVersion())
                 .containsExactly(1L, 2L, 0L, 4L);
         assertThat(state.revision).isEqualTo(4);
-        assertThat(state.values.get(bytes("a")).getVersion()).isEqualTo(4);
-        assertThat(state.values.get(bytes("b")).getVersion()).isEqualTo(2);
+        assertThat(state.values().get(bytes("a")).getVersion()).isEqualTo(4);
+        assertThat(state.values().get(bytes("b")).getVersion()).isEqualTo(2);
     }
 
     @Test
@@ -48,21 +48,6 @@ class EvaluatorTest {
         state.apply(2, set("b", "1"));
         assertThat(existed(state.apply(3, delete("b"), delete("b")))).containsExactly(true, false);
         assertThat(state.read("b")).isEmpty();
-    }
-
-    /** A batch of small appends to large values would otherwise change gigabytes, on every replica. */
-    @Test
-    void whatOneEntryChangesIsBoundedAndTheRestIsRejectedForNow() {
-        state.apply(1, Operations.set(bytes("log"), ByteString.copyFrom(new byte[100_000]), null));
-        var appends = Collections.nCopies(4_096, Operations.append(bytes("log"), bytes("x"), 0, 512 << 10, null));
-        var outcomes = state.applyBatch(Batches.encode(2, appends));
-        long applied = outcomes.stream().filter(Outcome::hasAppend).count();
-        assertThat(applied).isBetween(5L, 10L);
-        assertThat(outcomes.subList(0, (int) applied)).allMatch(Outcome::hasAppend);
-        assertThat(outcomes.subList((int) applied, outcomes.size()))
-                .allMatch(outcome -> outcome.getRejected().getReason().equals(ErrorReason.OVERLOADED));
-        assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(100_000 + (int) applied);
-        assertThat(state.changes).hasSize((int) applied);
     }
 
     /** Otherwise neither a snapshot nor a watcher on another node could get the changes of the entry. */
@@ -77,42 +62,58 @@ class EvaluatorTest {
             var operations = new ArrayList<>(
                     Collections.nCopies(4_095, Operations.append(bytes("a"), ByteString.EMPTY, 0, 157, null)));
             operations.add(transaction(List.of(), Collections.nCopies(writes, append), List.of()));
-            state.applyBatch(Batches.encode(2, operations));
+            state.apply(2, operations);
             assertThat(state.changes).hasSizeGreaterThan(3_000);
-            assertThat(StoredChanges.newBuilder()
-                            .addAllChanges(state.changes)
-                            .build()
-                            .getSerializedSize())
-                    .isLessThan(SizeLimits.ENTRY_CHANGES + SizeLimits.TRANSACTION_CHANGES);
+            assertThat(state.entries)
+                    .hasSizeGreaterThan(1)
+                    .allMatch(entry -> entry.length <= SizeLimits.OPERATION_CHANGES + 100);
         }
     }
 
     @Test
     void aPlainSetReadsNothing() {
-        var unread = new KvReader() {
-            @Override
-            public boolean mayHoldHashes() {
-                return false;
-            }
+        state.apply(1, set("a", "1"));
+        state.reads = 0;
 
-            @Override
-            public HashFields fields(ByteString key) {
-                throw new AssertionError("there are no hashes");
-            }
+        state.apply(2, set("a", "2"), set("b", "2"));
 
-            @Override
-            public List<Optional<StoredValue>> read(List<ByteString> keys) {
-                throw new AssertionError("read " + keys);
-            }
+        assertThat(state.reads).isZero();
+        assertThat(state.read("a")).contains("2");
+    }
 
-            @Override
-            public List<Expiring> expired(long nowMillis, int limit) {
-                throw new AssertionError("read the expiry index");
-            }
-        };
-        var batch = Batches.encode(1, List.of(set("a", "1")));
-        var effects = Evaluator.apply(batch, 0, 0, new SessionTable(Map.of(), 0), unread);
-        assertThat(effects.writes()).containsOnlyKeys(bytes("a"));
+    @Test
+    void operationsSeeUncommittedEntriesAndANewPrimaryDoesNot() {
+        var increment = List.of(Operations.increment(bytes("n"), 1, 0, null));
+        state.evaluate(1, increment);
+        state.evaluate(1, increment);
+        state.commit(1);
+
+        assertThat(state.evaluate(1, increment).get(0).getIncrement().getValue())
+                .isEqualTo(3);
+        assertThat(state.read("n")).contains("1");
+
+        state.reload();
+        assertThat(state.apply(1, increment).get(0).getIncrement().getValue()).isEqualTo(2);
+    }
+
+    @Test
+    void aWriteInASessionCostsTheSameHoweverManyAreUnacknowledged() {
+        var sizes = new ArrayList<Integer>();
+        for (int sequence = 1_000; sequence < 2_000; sequence++) {
+            var stamp = SessionStamp.newBuilder().setClientId(bytes("client")).setSequence(sequence);
+            state.apply(
+                    1,
+                    Operations.set(
+                            bytes("k"),
+                            bytes("v"),
+                            stamp.setAcknowledgedBelow(sequence - 500).build()));
+            sizes.add(state.entries.get(0).length);
+        }
+
+        assertThat(Collections.max(sizes)).isLessThan(80);
+        assertThat(state.sessionRows().get(bytes("client")))
+                .as("slots are reused")
+                .hasSize(501);
     }
 
     @Test
@@ -137,7 +138,7 @@ class EvaluatorTest {
         state.apply(1_000_000 + day, set("b", "1"));
         state.apply(1_000_010, setFor("c", "1", 60_000));
         assertThat(state.timestampMillis).isEqualTo(1_000_010);
-        assertThat(state.values.get(bytes("c")).getExpiresAtMillis()).isEqualTo(1_060_010);
+        assertThat(state.values().get(bytes("c")).getExpiresAtMillis()).isEqualTo(1_060_010);
         assertThat(existed(state.apply(1_000_020, delete("a")))).containsExactly(true);
         // The time never goes back while the clocks of primaries differ by no more than this limit.
         state.apply(1_000_020 - Evaluator.MAX_AHEAD_MILLIS, set("b", "2"));
@@ -147,8 +148,8 @@ class EvaluatorTest {
     @Test
     void aTimeToLiveBeyondAllTimeIsForEver() {
         state.apply(1000, setFor("a", "1", Long.MAX_VALUE), setFor("b", "1", -1));
-        assertThat(state.values.get(bytes("a")).getExpiresAtMillis()).isEqualTo(Long.MAX_VALUE);
-        assertThat(state.values.get(bytes("b")).getExpiresAtMillis()).isEqualTo(Long.MAX_VALUE);
+        assertThat(state.values().get(bytes("a")).getExpiresAtMillis()).isEqualTo(Long.MAX_VALUE);
+        assertThat(state.values().get(bytes("b")).getExpiresAtMillis()).isEqualTo(Long.MAX_VALUE);
     }
 
     @Test
@@ -168,8 +169,8 @@ class EvaluatorTest {
                         .addResults(WriteResult.newBuilder().setExisted(true))
                         .build());
         assertThat(state.read("a")).isEmpty();
-        assertThat(state.values.get(bytes("b")).getVersion()).isEqualTo(2);
-        assertThat(state.values.get(bytes("c")).getVersion()).isEqualTo(2);
+        assertThat(state.values().get(bytes("b")).getVersion()).isEqualTo(2);
+        assertThat(state.values().get(bytes("c")).getVersion()).isEqualTo(2);
         assertThat(state.revision).isEqualTo(2);
     }
 
@@ -221,10 +222,10 @@ class EvaluatorTest {
                 withoutExpectation,
                 set("c", "1"));
         assertThat(outcomes.subList(1, 6))
-                .allSatisfy(
-                        outcome -> assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.MALFORMED_OPERATION));
+                .allSatisfy(outcome ->
+                        assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.MALFORMED_OPERATION));
         assertThat(outcomes.get(6).getSet().getVersion()).isEqualTo(2);
-        assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("c"));
+        assertThat(state.values()).containsOnlyKeys(bytes("a"), bytes("c"));
     }
 
     @Property
@@ -233,12 +234,50 @@ class EvaluatorTest {
     }
 
     @Test
-    void aBatchThatDoesNotDecodeIsOneRejection() {
-        var batch = Batches.encode(1, List.of(set("a", "1")));
-        assertThat(state.applyBatch(Arrays.copyOf(batch, batch.length - 1)))
-                .extracting(outcome -> outcome.getRejected().getReason())
-                .containsExactly(ErrorReason.MALFORMED_OPERATION);
-        assertThat(state.values).isEmpty();
+    void aBugRejectsItsOperationAloneAndUndoesItsWrites() throws Exception {
+        var bug = new IllegalStateException("as the test wants it");
+        var faulty = transaction(List.of(), List.of(put("b", "1"), remove("faulty")), List.of());
+
+        var result = failingWith(bug).evaluate(List.of(set("a", "1"), faulty, set("c", "1")), 1, SizeLimits.BATCH);
+
+        assertThat(result.bugs()).containsExactly(bug);
+        assertThat(Outcome.parseFrom(result.outcomes().get(1)).getRejected().getReason())
+                .isEqualTo(ErrorReason.INTERNAL);
+        assertThat(EffectsCodec.decode(result.entry()).getChangesList())
+                .extracting(change -> change.getKey().toStringUtf8() + change.getVersion())
+                .containsExactly("a1", "c2");
+    }
+
+    @Test
+    void aStoreThatCannotBeReadIsNotTheFaultOfTheOperation() {
+        var failure = new RowReader.Failure("as the test wants it", null);
+
+        assertThatThrownBy(() -> failingWith(failure).evaluate(List.of(delete("faulty")), 1, SizeLimits.BATCH))
+                .isSameAs(failure);
+    }
+
+    /** An evaluator over an empty store, which throws when the key "faulty" is read. */
+    private static Evaluator failingWith(RuntimeException failure) {
+        var rows = new RowReader() {
+            @Override
+            public byte[] get(byte[] key) {
+                if (Arrays.equals(key, RowLayout.value(bytes("faulty")))) {
+                    throw failure;
+                }
+                return null;
+            }
+
+            @Override
+            public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+                return false;
+            }
+
+            @Override
+            public Failure corrupt(String evidence) {
+                throw new AssertionError(evidence);
+            }
+        };
+        return new Evaluator(rows, ApplyStateRecord.getDefaultInstance());
     }
 
     private static boolean succeeded(List<Outcome> outcomes) {

@@ -37,7 +37,7 @@ class HashWritesTest {
         var last = apply(delete("b", "c")).getHashDelete();
         assertThat(last.getRemoved()).isEqualTo(2);
         assertThat(last.getVersion()).isZero();
-        assertThat(state.values).isEmpty();
+        assertThat(state.values()).isEmpty();
         assertThat(state.changes).extracting(Change::getKind).containsExactly(Change.Kind.DELETE);
     }
 
@@ -49,7 +49,7 @@ class HashWritesTest {
         var outcome = apply(again).getHashSet();
         assertThat(outcome.getAdded()).isZero();
         assertThat(outcome.getVersion()).isEqualTo(1);
-        assertThat(state.fields.get(H)).containsEntry(bytes("a"), bytes("1"));
+        assertThat(state.fields().get(H)).containsEntry(bytes("a"), bytes("1"));
         assertThat(state.revision).isEqualTo(1);
     }
 
@@ -72,7 +72,7 @@ class HashWritesTest {
         }
         assertThat(apply(Operations.append(H, H, 0, 10, null)).getRejected().getReason())
                 .isEqualTo(ErrorReason.WRONG_TYPE);
-        assertThat(state.fields.get(H)).hasSize(1);
+        assertThat(state.fields().get(H)).hasSize(1);
         apply(Operations.set(H, bytes("1"), null));
         assertThat(apply(set("a", "1")).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
         assertThat(apply(delete("a")).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
@@ -94,23 +94,23 @@ class HashWritesTest {
                         .getRejected()
                         .getReason())
                 .isEqualTo(ErrorReason.NOT_A_NUMBER);
-        assertThat(state.fields.get(H)).containsOnlyKeys(bytes("n"));
+        assertThat(state.fields().get(H)).containsOnlyKeys(bytes("n"));
     }
 
     @Test
     void aHashTooLargeToBeMovedAtOnceStaysWhereItIs() {
-        String large = "x".repeat(SizeLimits.TRANSACTION_CHANGES / 3);
+        String large = "x".repeat(SizeLimits.OPERATION_CHANGES / 3);
         for (String name : List.of("a", "b", "c", "d")) {
             apply(set(name, large));
         }
         var move = KeyMoveOperation.newBuilder().setKey(H).setTo(bytes("to"));
         assertThat(apply(Operation.newBuilder().setMove(move)).getRejected().getReason())
                 .isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
-        assertThat(state.values).containsOnlyKeys(H);
+        assertThat(state.values()).containsOnlyKeys(H);
         apply(delete("a", "b"));
         assertThat(apply(Operation.newBuilder().setMove(move)).getMove().getExisted())
                 .isTrue();
-        assertThat(state.values).containsOnlyKeys(bytes("to"));
+        assertThat(state.values()).containsOnlyKeys(bytes("to"));
     }
 
     @Test
@@ -140,7 +140,7 @@ class HashWritesTest {
     @Test
     void aTransactionThatChangesTooMuchLeavesNothingOfAHash() {
         apply(set("a", "1"));
-        var large = "x".repeat(SizeLimits.TRANSACTION_CHANGES / 3);
+        var large = "x".repeat(SizeLimits.OPERATION_CHANGES / 3);
         var transaction = TransactionOperation.newBuilder()
                 .addOperations(delete("a"))
                 .addOperations(set("b", large))
@@ -149,7 +149,7 @@ class HashWritesTest {
                 .build();
         var rejected = apply(Operations.transaction(transaction, null)).getRejected();
         assertThat(rejected.getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
-        assertThat(state.fields.get(H)).containsOnlyKeys(bytes("a"));
+        assertThat(state.fields().get(H)).containsOnlyKeys(bytes("a"));
         assertThat(state.changes).isEmpty();
     }
 

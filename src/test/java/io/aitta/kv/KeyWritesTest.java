@@ -76,7 +76,7 @@ class KeyWritesTest {
         assertThat(removed.getNotApplied()).isFalse();
         assertThat(removed.getVersion()).isZero();
         assertThat(removed.getPrevious().getValue()).isEqualTo(bytes("1"));
-        assertThat(state.values).isEmpty();
+        assertThat(state.values()).isEmpty();
         assertThat(state.changes).containsExactly(change(Change.Kind.DELETE, 2).build());
     }
 
@@ -93,7 +93,8 @@ class KeyWritesTest {
         var nothing = Condition.getDefaultInstance();
         assertThat(reason(Operations.set(bytes("k"), bytes("1"), 0, nothing, false, null)))
                 .isEqualTo(ErrorReason.MALFORMED_OPERATION);
-        assertThat(reason(Operations.delete(bytes("k"), nothing, false, null))).isEqualTo(ErrorReason.MALFORMED_OPERATION);
+        assertThat(reason(Operations.delete(bytes("k"), nothing, false, null)))
+                .isEqualTo(ErrorReason.MALFORMED_OPERATION);
     }
 
     @Test
@@ -102,14 +103,14 @@ class KeyWritesTest {
         var outcome = apply(1010, append("cd", 5000)).getAppend();
         assertThat(outcome.getLength()).isEqualTo(4);
         assertThat(outcome.getVersion()).isEqualTo(2);
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("abcd", 2, 1050));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("abcd", 2, 1050));
         assertThat(state.changes)
                 .containsExactly(change(Change.Kind.SET, 2)
                         .setValue(bytes("abcd"))
                         .setExpiresAtMillis(1050)
                         .build());
         apply(1050, append("new", 20));
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("new", 3, 1070));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("new", 3, 1070));
     }
 
     @Test
@@ -155,9 +156,9 @@ class KeyWritesTest {
         apply(1000, Operations.encode(set, null));
         set.getSetBuilder().clearExpiresAtMillis().setKeepTimeToLive(true).setValue(bytes("2"));
         apply(1001, Operations.encode(set, null));
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("2", 2, 1500));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("2", 2, 1500));
         apply(1500, Operations.encode(set, null));
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("2", 3, 0));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("2", 3, 0));
     }
 
     @ParameterizedTest
@@ -224,18 +225,18 @@ class KeyWritesTest {
         var outcome = apply(1000, Operations.encode(expire, null)).getExpire();
         assertThat(outcome.getNotApplied()).isEqualTo(!applies);
         assertThat(outcome.getPreviousExpiresAtMillis()).isEqualTo(before);
-        assertThat(state.values.get(bytes("k")).getExpiresAtMillis()).isEqualTo(applies ? after : before);
+        assertThat(state.values().get(bytes("k")).getExpiresAtMillis()).isEqualTo(applies ? after : before);
     }
 
     @Test
     void anIncrementCountsFromZeroAndKeepsTheTimeToLive() {
         assertThat(apply(1000, increment(5, 50)).getIncrement().getValue()).isEqualTo(5);
         assertThat(apply(1001, increment(-7, 5000)).getIncrement().getValue()).isEqualTo(-2);
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("-2", 2, 1050));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("-2", 2, 1050));
         assertThat(apply(1050, increment(1, 0)).getIncrement().getValue())
                 .as("its time was over")
                 .isEqualTo(1);
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("1", 3, 0));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("1", 3, 0));
     }
 
     @ParameterizedTest
@@ -295,13 +296,13 @@ class KeyWritesTest {
         var expired = apply(1005, Operations.expire(bytes("k"), 100, null)).getExpire();
         assertThat(expired.getExisted()).isTrue();
         assertThat(expired.getVersion()).isEqualTo(2);
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("1", 2, 1105));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("1", 2, 1105));
         assertThat(state.changes)
                 .containsExactly(change(Change.Kind.EXPIRY_CHANGED, 2)
                         .setExpiresAtMillis(1105)
                         .build());
         apply(1050, Operations.expire(bytes("k"), 0, null));
-        assertThat(state.values.get(bytes("k"))).isEqualTo(stored("1", 3, 0));
+        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("1", 3, 0));
         assertThat(state.changes)
                 .containsExactly(change(Change.Kind.EXPIRY_CHANGED, 3).build());
     }

@@ -4,45 +4,51 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.RowLayout.ExpiryEntry;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RememberedOutcome;
+import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.StoredValue;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.function.Predicate;
+import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
 
-/** A partition in memory. It applies the effects of batches as a store does. */
-public final class MemoryState implements KvReader {
-    static final Comparator<KvReader.Expiring> EARLIEST_FIRST = Comparator.comparingLong(
-                    KvReader.Expiring::expiresAtMillis)
-            .thenComparing(KvReader.Expiring::key, ByteString.unsignedLexicographicalComparator());
+/** A partition in memory, with a primary's evaluator. Its rows are written only from encoded log entries. */
+public final class MemoryState implements RowReader {
 
-    public final Map<ByteString, StoredValue> values = new HashMap<>();
-    /** The fields of each key that holds a hash, or that held one when it expired. */
-    final Map<ByteString, TreeMap<ByteString, ByteString>> fields = new HashMap<>();
+    private final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
+    private final ArrayDeque<byte[]> uncommitted = new ArrayDeque<>();
+    private final SessionTable.Limits limits;
+    private Evaluator evaluator;
 
-    final Map<ByteString, StoredSession> sessionRows = new HashMap<>();
-    private static final Comparator<ByteString> FIELD_ORDER = ByteString.unsignedLexicographicalComparator();
-
-    final TreeSet<KvReader.Expiring> expiryIndex = new TreeSet<>(EARLIEST_FIRST);
-
-    /** The changes of the last batch. */
+    /** What watchers see of the entries of the last {@link #apply}. */
     List<Change> changes = List.of();
 
-    final SessionTable.Limits limits;
-    SessionTable sessions;
+    /** The entries of the last {@link #apply}. */
+    final List<byte[]> entries = new ArrayList<>();
+
     long timestampMillis;
     long revision;
+    long sessionFloorMillis;
+
+    /** The number of reads, and the size of the rows that they returned. */
+    long reads;
+
+    long readBytes;
 
     public MemoryState() {
         this(SessionTable.Limits.DEFAULT);
@@ -50,121 +56,175 @@ public final class MemoryState implements KvReader {
 
     MemoryState(SessionTable.Limits limits) {
         this.limits = limits;
-        sessions = new SessionTable(Map.of(), 0, limits);
     }
 
-    List<Outcome> apply(long timestampMillis, byte[]... operations) {
-        return applyBatch(Batches.encode(timestampMillis, List.of(operations)));
+    List<Outcome> apply(long nowMillis, byte[]... operations) {
+        return apply(nowMillis, List.of(operations));
     }
 
-    public List<Outcome> applyBatch(byte[] batch) {
-        var effects = Evaluator.apply(batch, timestampMillis, revision, sessions, this);
-        effects.removals().forEach(span -> {
-            values.keySet().removeIf(span::contains);
-            fields.keySet().removeIf(span::contains);
-        });
-        effects.fields().forEach(this::storeFields);
-        effects.unindexed().forEach(expiryIndex::remove);
-        effects.writes().forEach((key, value) -> {
-            store(values, key, value);
-            value.filter(stored -> stored.getExpiresAtMillis() != 0)
-                    .ifPresent(stored -> expiryIndex.add(new KvReader.Expiring(stored.getExpiresAtMillis(), key)));
-        });
-        requireSoundHashes();
-        changes = effects.changes();
-        sessions.takeChanges().forEach((client, row) -> store(sessionRows, client, row));
-        timestampMillis = effects.timestampMillis();
-        revision = effects.revision();
+    /** Evaluates operations and applies their effects, in as many entries as they need. */
+    public List<Outcome> apply(long nowMillis, List<byte[]> operations) {
+        changes = new ArrayList<>();
+        entries.clear();
         var outcomes = new ArrayList<Outcome>();
-        effects.outcomes().forEach(bytes -> outcomes.add(parse(bytes)));
+        do {
+            outcomes.addAll(evaluate(nowMillis, operations.subList(outcomes.size(), operations.size())));
+            commit(0);
+        } while (outcomes.size() < operations.size());
         return outcomes;
     }
 
-    private void storeFields(ByteString key, Evaluator.FieldWrites writes) {
-        if (writes.replaced() > 0) {
-            assertThat(fields.remove(key)).as("what is replaced").hasSize((int) writes.replaced());
+    /** Evaluates one entry, and leaves it uncommitted. */
+    List<Outcome> evaluate(long nowMillis, List<byte[]> operations) {
+        if (evaluator == null) {
+            var applied = ApplyStateRecord.newBuilder()
+                    .setTimestampMillis(timestampMillis)
+                    .setRevision(revision)
+                    .setSessionFloorMillis(sessionFloorMillis);
+            evaluator = new Evaluator(this, applied.build(), limits);
         }
-        var hash = fields.computeIfAbsent(key, made -> new TreeMap<>(FIELD_ORDER));
-        writes.writes().forEach((name, value) -> store(hash, name, value));
-        if (hash.isEmpty()) {
-            fields.remove(key);
+        var result = evaluator.evaluate(operations, nowMillis, SizeLimits.BATCH);
+        assertThat(result.bugs()).isEmpty();
+        assertThat(result.entry().length).isLessThanOrEqualTo(SizeLimits.ENTRY);
+        uncommitted.add(result.entry());
+        return result.outcomes().stream().map(MemoryState::parse).toList();
+    }
+
+    /** Applies the oldest uncommitted entries, until at most {@code left} remain. */
+    void commit(int left) {
+        while (uncommitted.size() > left) {
+            byte[] entry = uncommitted.remove();
+            write(EffectsCodec.decode(entry));
+            entries.add(entry);
+            evaluator.applied();
         }
     }
 
-    /** Checks that every field belongs to a stored key, and that every key has the right number of fields. */
-    private void requireSoundHashes() {
-        var counts = new HashMap<ByteString, Long>();
-        values.forEach((key, value) -> {
-            if (value.getFields() > 0) {
-                counts.put(key, value.getFields());
+    private void write(Effects effects) {
+        var batch = RowLayout.rowsOf(effects);
+        batch.deletedRanges().forEach((from, to) -> rows.subMap(from, to).clear());
+        batch.rows().forEach((key, row) -> store(rows, key, Optional.of(row).filter(it -> it != RowBatch.TOMBSTONE)));
+        timestampMillis = effects.getTimestampMillis();
+        revision = effects.getRevision();
+        sessionFloorMillis = effects.getSessionFloorMillis();
+        changes = new ArrayList<>(changes);
+        changes.addAll(EffectsCodec.forWatchers(effects));
+    }
+
+    /** Continues with a new evaluator, as after a failover. Uncommitted entries are lost. */
+    void reload() {
+        evaluator = null;
+        uncommitted.clear();
+    }
+
+    @Override
+    public byte[] get(byte[] key) {
+        byte[] row = rows.get(key);
+        reads++;
+        readBytes += row == null ? 0 : row.length;
+        return row;
+    }
+
+    @Override
+    public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+        reads++;
+        for (var row : rows.subMap(from, to).entrySet()) {
+            readBytes += row.getValue().length;
+            if (!visitor.test(row.getKey(), row.getValue())) {
+                return true;
             }
-        });
-        var stored = new HashMap<ByteString, Long>();
-        fields.forEach((key, hash) -> stored.put(key, (long) hash.size()));
-        assertThat(stored).isEqualTo(counts);
+        }
+        return false;
+    }
+
+    @Override
+    public Failure corrupt(String evidence) {
+        return new Failure(evidence, null);
     }
 
     /** The outcome of a get at {@code nowMillis}. */
     public GetOutcome get(GetOperation get, long nowMillis) {
-        return Optional.ofNullable(values.get(get.getKey()))
-                .filter(value -> !Value.of(value).isExpiredAt(nowMillis))
-                .map(value -> FieldReads.outcome(get, value, fields(get.getKey())))
+        return stored(get.getKey(), nowMillis)
+                .map(value -> FieldReads.outcome(get, value, new HashFields(this, get.getKey())))
                 .orElse(GetOutcome.getDefaultInstance());
     }
 
-    @Override
-    public boolean mayHoldHashes() {
-        return !fields.isEmpty();
-    }
-
-    @Override
-    public HashFields fields(ByteString key) {
-        var hash = fields.getOrDefault(key, new TreeMap<>(FIELD_ORDER));
-        return new HashFields() {
-            @Override
-            public Optional<ByteString> value(ByteString name) {
-                return Optional.ofNullable(hash.get(name));
-            }
-
-            @Override
-            public void visit(ByteString after, Predicate<HashField> visitor) {
-                for (var field : (after == null ? hash : hash.tailMap(after, false)).entrySet()) {
-                    if (!visitor.test(HashField.newBuilder()
-                            .setName(field.getKey())
-                            .setValue(field.getValue())
-                            .build())) {
-                        return;
-                    }
-                }
-            }
-        };
-    }
-
-    /** Rebuilds the session table from its rows, as after a restart. */
-    void reload() {
-        sessions = new SessionTable(sessionRows, sessions.floorMillis(), limits);
-    }
-
-    @Override
-    public List<Optional<StoredValue>> read(List<ByteString> keys) {
-        return keys.stream().map(key -> Optional.ofNullable(values.get(key))).toList();
-    }
-
-    @Override
-    public List<Expiring> expired(long nowMillis, int limit) {
-        return expiryIndex.stream()
-                .filter(entry -> entry.expiresAtMillis() <= nowMillis)
-                .limit(limit)
-                .toList();
-    }
-
     Optional<String> read(String key) {
-        return Optional.ofNullable(values.get(ByteString.copyFromUtf8(key)))
-                .filter(value -> value.getExpiresAtMillis() == 0 || value.getExpiresAtMillis() > timestampMillis)
+        return stored(ByteString.copyFromUtf8(key), timestampMillis)
                 .map(value -> value.getValue().toStringUtf8());
     }
 
-    static <T> void store(Map<ByteString, T> rows, ByteString key, Optional<T> row) {
+    private Optional<StoredValue> stored(ByteString key, long nowMillis) {
+        return Optional.ofNullable(rows.get(RowLayout.value(key)))
+                .map(row -> parse(StoredValue.parser(), row))
+                .filter(value -> !Value.of(value).isExpiredAt(nowMillis));
+    }
+
+    /** All stored values, expired ones too. */
+    public Map<ByteString, StoredValue> values() {
+        var values = new HashMap<ByteString, StoredValue>();
+        forEach(RowLayout.VALUE, (key, row) -> values.put(untyped(key), parse(StoredValue.parser(), row)));
+        return values;
+    }
+
+    /** The fields of each stored hash. Checks that every hash knows their number. */
+    Map<ByteString, TreeMap<ByteString, ByteString>> fields() {
+        var fields = new HashMap<ByteString, TreeMap<ByteString, ByteString>>();
+        forEach(RowLayout.FIELD, (key, row) -> {
+            var field = FieldKey.of(untyped(key));
+            fields.computeIfAbsent(field.key(), hash -> new TreeMap<>(ByteString.unsignedLexicographicalComparator()))
+                    .put(field.name(), parse(StoredField.parser(), row).getValue());
+        });
+        var values = values();
+        assertThat(values.keySet()).containsAll(fields.keySet());
+        values.forEach((key, value) ->
+                assertThat(fields.getOrDefault(key, new TreeMap<>())).hasSize((int) value.getFields()));
+        return fields;
+    }
+
+    List<ExpiryEntry> expiryIndex() {
+        var entries = new ArrayList<ExpiryEntry>();
+        forEach(RowLayout.EXPIRY, (key, row) -> entries.add(ExpiryEntry.of(key)));
+        return entries;
+    }
+
+    /** The rows of each session, by client id and slot. */
+    Map<ByteString, Map<Integer, ByteString>> sessionRows() {
+        var sessions = new HashMap<ByteString, Map<Integer, ByteString>>();
+        forEach(RowLayout.SESSION, (key, row) -> sessions.computeIfAbsent(
+                        RowLayout.clientIdOf(key), client -> new TreeMap<>())
+                .put(RowLayout.slotOf(key), ByteString.copyFrom(row)));
+        return sessions;
+    }
+
+    /** The outcomes in the rows of all sessions that a retry could still get. */
+    List<RememberedOutcome> unacknowledged() {
+        var outcomes = new ArrayList<RememberedOutcome>();
+        for (var slots : sessionRows().values()) {
+            var stored = slots.values().stream()
+                    .map(row -> parse(StoredSession.parser(), row.toByteArray()))
+                    .toList();
+            long below = stored.stream()
+                    .mapToLong(StoredSession::getAcknowledgedBelow)
+                    .max()
+                    .orElseThrow();
+            stored.stream()
+                    .flatMap(row -> row.getOutcomesList().stream())
+                    .filter(outcome -> outcome.getSequence() >= below)
+                    .forEach(outcomes::add);
+        }
+        return outcomes;
+    }
+
+    private void forEach(byte type, BiConsumer<byte[], byte[]> action) {
+        rows.subMap(RowLayout.start(type), RowLayout.end(type)).forEach(action);
+    }
+
+    private static ByteString untyped(byte[] key) {
+        return ByteString.copyFrom(key, 1, key.length - 1);
+    }
+
+    static <K, T> void store(Map<K, T> rows, K key, Optional<T> row) {
         row.ifPresentOrElse(it -> rows.put(key, it), () -> rows.remove(key));
     }
 

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
@@ -26,13 +27,14 @@ import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.RoundingMode;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * Defines what operations mean, as simply as possible: it applies them one at a time to the state itself, and keeps
@@ -50,10 +52,8 @@ final class ReferenceModel {
 
     long now;
     long revision;
-    private final List<KvReader.Expiring> expiryIndex = new ArrayList<>();
-    private final Set<ByteString> writtenInBatch = new HashSet<>();
-    /** The values before the batch, without those whose range it has removed. */
-    private Map<ByteString, StoredValue> beforeBatch;
+    TreeSet<ExpiryEntry> expiryIndex = new TreeSet<>(Comparator.comparingLong(ExpiryEntry::expiresAtMillis)
+            .thenComparing(ExpiryEntry::key, ByteString.unsignedLexicographicalComparator()));
 
     private final Map<SessionStamp, Outcome> responded = new HashMap<>();
 
@@ -68,7 +68,7 @@ final class ReferenceModel {
     /** Applies a batch and returns the outcomes. Rejections have a reason, but no message. */
     List<Outcome> apply(long timestampMillis, List<byte[]> batch) {
         now = Math.max(now, timestampMillis);
-        beforeBatch = new HashMap<>(cells);
+
         var outcomes = new ArrayList<Outcome>();
         for (byte[] bytes : batch) {
             try {
@@ -77,23 +77,7 @@ final class ReferenceModel {
                 throw new AssertionError(e);
             }
         }
-        beforeBatch.forEach((key, old) -> {
-            var cell = cells.get(key);
-            if (cell == null
-                    || cell.getExpiresAtMillis() != 0 && cell.getExpiresAtMillis() != old.getExpiresAtMillis()) {
-                expiryIndex.remove(new KvReader.Expiring(old.getExpiresAtMillis(), key));
-            }
-        });
-        for (ByteString key : writtenInBatch) {
-            var cell = cells.get(key);
-            if (cell != null && cell.getExpiresAtMillis() != 0) {
-                var entry = new KvReader.Expiring(cell.getExpiresAtMillis(), key);
-                if (!expiryIndex.contains(entry)) {
-                    expiryIndex.add(entry);
-                }
-            }
-        }
-        writtenInBatch.clear();
+
         return outcomes;
     }
 
@@ -197,7 +181,7 @@ final class ReferenceModel {
                 if (!span.isEmpty()) {
                     cells.keySet().removeIf(span::contains);
                     hashes.keySet().removeIf(span::contains);
-                    beforeBatch.keySet().removeIf(span::contains);
+
                     outcome.getDeleteRangeBuilder().setVersion(next);
                     revision = next;
                 }
@@ -208,7 +192,7 @@ final class ReferenceModel {
             case HASH_DELETE -> deleteFields(operation.getHashDelete(), next, outcome);
             case MOVE -> move(operation.getMove(), next, outcome);
             case GET -> get(operation.getGet(), outcome);
-            case KIND_NOT_SET -> throw new AssertionError(operation);
+            case MARKER, KIND_NOT_SET -> throw new AssertionError(operation);
         }
         return outcome.build();
     }
@@ -263,12 +247,14 @@ final class ReferenceModel {
             response.setNotApplied(true);
         } else if (!move.getKey().equals(move.getTo())) {
             var cell = old.get().toBuilder().setVersion(version).build();
+            if (cell.getFields() > 0) {
+                unindex(move.getTo());
+            }
             hashes.remove(move.getTo());
             if (hashes.containsKey(move.getKey())) {
                 hashes.put(move.getTo(), new TreeMap<>(hashes.get(move.getKey())));
             }
-            cells.put(move.getTo(), cell);
-            writtenInBatch.add(move.getTo());
+            putCell(move.getTo(), cell);
             if (!move.getKeep()) {
                 delete(move.getKey());
             }
@@ -330,11 +316,10 @@ final class ReferenceModel {
     private void removeExpired(RemoveExpiredOperation removeExpired, Outcome.Builder outcome) {
         var lookedAt = expiryIndex.stream()
                 .filter(entry -> entry.expiresAtMillis() <= now)
-                .sorted(MemoryState.EARLIEST_FIRST)
                 .limit(removeExpired.getLimit())
                 .toList();
         int removed = 0;
-        for (KvReader.Expiring entry : lookedAt) {
+        for (ExpiryEntry entry : lookedAt) {
             expiryIndex.remove(entry);
             var cell = cells.get(entry.key());
             if (cell != null && cell.getExpiresAtMillis() == entry.expiresAtMillis()) {
@@ -354,7 +339,7 @@ final class ReferenceModel {
         }
         var untouched = new TreeMap<>(cells);
         var untouchedHashes = new HashMap<>(hashes);
-        var writtenBefore = new HashSet<>(writtenInBatch);
+        var untouchedIndex = new TreeSet<>(expiryIndex);
         long next = revision + 1;
         boolean wrote = false;
         var response = outcome.getTransactionBuilder().setSucceeded(holds);
@@ -365,7 +350,7 @@ final class ReferenceModel {
             } catch (RejectedByModel rejected) {
                 cells = untouched;
                 hashes = untouchedHashes;
-                writtenInBatch.retainAll(writtenBefore);
+                expiryIndex = untouchedIndex;
                 throw rejected;
             }
             response.addResults(result);
@@ -424,6 +409,7 @@ final class ReferenceModel {
     /** Does not remove an expired value, which counts as missing: the removal of expired keys must still find it. */
     private void delete(ByteString key) {
         if (current(key).isPresent()) {
+            unindex(key);
             cells.remove(key);
             hashes.remove(key);
         }
@@ -495,8 +481,7 @@ final class ReferenceModel {
             return false;
         }
         var cell = old.get().toBuilder().setVersion(version).setExpiresAtMillis(newExpiry(expire));
-        cells.put(expire.getKey(), cell.build());
-        writtenInBatch.add(expire.getKey());
+        putCell(expire.getKey(), cell.build());
         return true;
     }
 
@@ -518,9 +503,8 @@ final class ReferenceModel {
 
     private void store(ByteString key, ByteString value, long version, long expires) {
         var cell = StoredValue.newBuilder().setValue(value).setVersion(version).setExpiresAtMillis(expires);
-        cells.put(key, cell.build());
+        putCell(key, cell.build());
         hashes.remove(key);
-        writtenInBatch.add(key);
     }
 
     private void store(ByteString key, TreeMap<ByteString, ByteString> hash, long version, long expires) {
@@ -528,9 +512,26 @@ final class ReferenceModel {
                 .setVersion(version)
                 .setExpiresAtMillis(expires)
                 .setFields(hash.size());
-        cells.put(key, cell.build());
+        if (current(key).isEmpty()) {
+            unindex(key);
+        }
+        putCell(key, cell.build());
         hashes.put(key, hash);
-        writtenInBatch.add(key);
+    }
+
+    /** A value that never expires leaves the old entry in the index. */
+    private void putCell(ByteString key, StoredValue cell) {
+        if (cell.getExpiresAtMillis() != 0) {
+            unindex(key);
+            expiryIndex.add(new ExpiryEntry(cell.getExpiresAtMillis(), key));
+        }
+        cells.put(key, cell);
+    }
+
+    private void unindex(ByteString key) {
+        if (cells.containsKey(key)) {
+            expiryIndex.remove(new ExpiryEntry(cells.get(key).getExpiresAtMillis(), key));
+        }
     }
 
     private long expiry(long timeToLive) {

@@ -4,14 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredChanges;
-import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Checks the removal of ranges and of expired keys. */
@@ -30,7 +28,7 @@ class RemovalTest {
                 Operations.increment(bytes("bc"), 1, 0, null));
         assertThat(outcomes.get(1).getDeleteRange().getVersion()).isEqualTo(5);
         assertThat(outcomes.get(3).getDelete().getExisted()).isFalse();
-        assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("b"), bytes("bc"), bytes("c"));
+        assertThat(state.values()).containsOnlyKeys(bytes("a"), bytes("b"), bytes("bc"), bytes("c"));
         assertThat(state.changes)
                 .extracting(Change::getKind)
                 .containsExactly(Change.Kind.SET, Change.Kind.RANGE_DELETED, Change.Kind.SET, Change.Kind.SET);
@@ -69,14 +67,14 @@ class RemovalTest {
         var first = removeExpired(1030, 2);
         assertThat(first.getRemoveExpired().getRemoved()).isEqualTo(2);
         assertThat(first.getRemoveExpired().getLookedAt()).isEqualTo(2);
-        assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("d"), bytes("e"));
+        assertThat(state.values()).containsOnlyKeys(bytes("a"), bytes("d"), bytes("e"));
         assertThat(state.changes).containsExactly(expired("b", 6), expired("c", 6));
         var second = removeExpired(1030, 2);
         assertThat(second.getRemoveExpired().getRemoved()).isEqualTo(1);
         assertThat(second.getRemoveExpired().getLookedAt())
                 .as("fewer than the limit: there is no more")
                 .isEqualTo(1);
-        assertThat(state.values).containsOnlyKeys(bytes("d"), bytes("e"));
+        assertThat(state.values()).containsOnlyKeys(bytes("d"), bytes("e"));
         assertThat(state.revision).isEqualTo(7);
     }
 
@@ -88,9 +86,9 @@ class RemovalTest {
         var outcome = removeExpired(1050, 10).getRemoveExpired();
         assertThat(outcome.getRemoved()).isZero();
         assertThat(outcome.getLookedAt()).as("the entries of never and ranged").isEqualTo(2);
-        assertThat(state.values).containsOnlyKeys(bytes("later"), bytes("never"));
+        assertThat(state.values()).containsOnlyKeys(bytes("later"), bytes("never"));
         assertThat(state.changes).isEmpty();
-        assertThat(state.expiryIndex).containsExactly(new KvReader.Expiring(1101, bytes("later")));
+        assertThat(state.expiryIndex()).containsExactly(new ExpiryEntry(1101, bytes("later")));
     }
 
     @Test
@@ -101,10 +99,12 @@ class RemovalTest {
         assertThat(outcomes.get(3).getRemoveExpired().getRemoved())
                 .as("of d alone")
                 .isEqualTo(1);
-        assertThat(outcomes.get(3).getRemoveExpired().getLookedAt()).isEqualTo(4);
-        assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("b"), bytes("d"));
-        assertThat(state.expiryIndex)
-                .containsExactly(new KvReader.Expiring(1015, bytes("b")), new KvReader.Expiring(1017, bytes("d")));
+        assertThat(outcomes.get(3).getRemoveExpired().getLookedAt())
+                .as("b has a new entry")
+                .isEqualTo(3);
+        assertThat(state.values()).containsOnlyKeys(bytes("a"), bytes("b"), bytes("d"));
+        assertThat(state.expiryIndex())
+                .containsExactly(new ExpiryEntry(1015, bytes("b")), new ExpiryEntry(1017, bytes("d")));
     }
 
     @Test
@@ -114,8 +114,8 @@ class RemovalTest {
         assertThat(outcomes)
                 .extracting(outcome -> outcome.getRemoveExpired().getRemoved())
                 .containsExactly(2, 1);
-        assertThat(state.values).isEmpty();
-        assertThat(state.expiryIndex).isEmpty();
+        assertThat(state.values()).isEmpty();
+        assertThat(state.expiryIndex()).isEmpty();
     }
 
     @Test
@@ -123,10 +123,10 @@ class RemovalTest {
         state.apply(1000, setFor("a", -1));
         // The new value expires at once. Its entry in the expiry index equals the one that was just removed.
         state.apply(Long.MAX_VALUE, Operations.removeExpired(1), setFor("a", 5));
-        assertThat(state.expiryIndex).containsExactly(new KvReader.Expiring(Long.MAX_VALUE, bytes("a")));
+        assertThat(state.expiryIndex()).containsExactly(new ExpiryEntry(Long.MAX_VALUE, bytes("a")));
         state.apply(Long.MAX_VALUE, setFor("a", 5), Operations.removeExpired(1));
-        assertThat(state.values).isEmpty();
-        assertThat(state.expiryIndex).isEmpty();
+        assertThat(state.values()).isEmpty();
+        assertThat(state.expiryIndex()).isEmpty();
     }
 
     @Test
@@ -144,37 +144,13 @@ class RemovalTest {
     }
 
     @Test
-    void manyExpiredValuesAreNeverInMemoryTogether() {
-        for (int i = 0; i < 300; i++) {
-            state.apply(1000, setFor("k" + i, 1 + i % 7));
+    void aRemovalOfLargeValuesStopsBeforeItHasReadTooMuch() {
+        var large = ByteString.copyFrom(new byte[512 << 10]);
+        for (int i = 0; i < 50; i++) {
+            state.apply(1000, Operations.set(bytes("k" + i), large, 1, null));
         }
-        var most = new int[1];
-        var counting = new KvReader() {
-            @Override
-            public boolean mayHoldHashes() {
-                return false;
-            }
 
-            @Override
-            public HashFields fields(ByteString key) {
-                throw new AssertionError("there are no hashes");
-            }
-
-            @Override
-            public List<Optional<StoredValue>> read(List<ByteString> keys) {
-                most[0] = Math.max(most[0], keys.size());
-                return state.read(keys);
-            }
-
-            @Override
-            public List<Expiring> expired(long nowMillis, int limit) {
-                return state.expired(nowMillis, limit);
-            }
-        };
-        var batch = Batches.encode(2000, List.of(Operations.removeExpired(1000)));
-        var effects = Evaluator.apply(batch, 1000, 300, new SessionTable(Map.of(), 0), counting);
-        assertThat(effects.writes()).hasSize(300);
-        assertThat(most[0]).isLessThanOrEqualTo(64);
+        assertThat(removeExpired(2000, 1000).getRemoveExpired().getRemoved()).isBetween(1, 40);
     }
 
     /** Otherwise neither a snapshot nor a watcher on another node could get the changes of the entry. */
@@ -185,7 +161,7 @@ class RemovalTest {
             state.apply(1000, setFor(longName + i, 1));
         }
         int removed = 0;
-        while (!state.values.isEmpty()) {
+        while (!state.values().isEmpty()) {
             var outcome = removeExpired(2000, 10_000).getRemoveExpired();
             assertThat(outcome.getRemoved()).isPositive();
             removed += outcome.getRemoved();
@@ -193,10 +169,10 @@ class RemovalTest {
                             .addAllChanges(state.changes)
                             .build()
                             .getSerializedSize())
-                    .isLessThan(SizeLimits.ENTRY_CHANGES + SizeLimits.TRANSACTION_CHANGES);
+                    .isLessThan(SizeLimits.BATCH + SizeLimits.OPERATION_CHANGES);
         }
         assertThat(removed).isEqualTo(3_000);
-        assertThat(state.expiryIndex).isEmpty();
+        assertThat(state.expiryIndex()).isEmpty();
     }
 
     private Outcome removeExpired(long timestampMillis, int limit) {

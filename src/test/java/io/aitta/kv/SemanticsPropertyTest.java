@@ -41,8 +41,9 @@ import net.jqwik.api.ShrinkingMode;
 import net.jqwik.api.Tuple;
 
 /**
- * Checks random operations and retries, in batches of any size while time continues. The outcomes and the state must be
- * those of {@link ReferenceModel}, also on a replica that is restarted after every batch. The changes that a batch
+ * Checks random operations and retries, in batches of any size while time passes. The outcomes and the state must be
+ * those of {@link ReferenceModel}, also on a primary that is new for every batch, and on one whose last entries are
+ * not committed yet. The changes that a batch
  * reports must lead from the state before it to the state after it.
  */
 class SemanticsPropertyTest {
@@ -82,24 +83,30 @@ class SemanticsPropertyTest {
         var model = new ReferenceModel();
         var steady = new MemoryState();
         var restarted = new MemoryState();
+        var overlapping = new MemoryState();
         for (Sent batch : batches(steps)) {
             var operations = batch.operations.toArray(byte[][]::new);
-            var before = new Followed(new HashMap<>(steady.values), new HashMap<>(steady.fields));
+            var before = new Followed(new HashMap<>(steady.values()), new HashMap<>(steady.fields()));
             var outcomes = steady.apply(batch.timestampMillis, operations);
             assertThat(withoutMessages(outcomes)).isEqualTo(model.apply(batch.timestampMillis, batch.operations));
-            assertThat(steady.values).isEqualTo(model.cells);
+            assertThat(steady.values()).isEqualTo(model.cells);
             assertThat(steady.revision).isEqualTo(model.revision);
-            assertThat(steady.fields).isEqualTo(model.hashes);
+            assertThat(steady.fields()).isEqualTo(model.hashes);
+            assertThat(steady.expiryIndex()).containsExactlyElementsOf(model.expiryIndex);
             steady.changes.forEach(before::follow);
-            assertThat(before).isEqualTo(new Followed(steady.values, steady.fields));
+            assertThat(before).isEqualTo(new Followed(steady.values(), steady.fields()));
 
             restarted.reload();
             assertThat(restarted.apply(batch.timestampMillis, operations)).isEqualTo(outcomes);
-            assertThat(restarted.values).isEqualTo(steady.values);
-            assertThat(restarted.fields).isEqualTo(steady.fields);
-            assertThat(restarted.expiryIndex).isEqualTo(steady.expiryIndex);
-            assertThat(restarted.sessionRows).isEqualTo(steady.sessionRows);
+            assertThat(restarted.values()).isEqualTo(steady.values());
+            assertThat(restarted.fields()).isEqualTo(steady.fields());
+            assertThat(restarted.expiryIndex()).isEqualTo(steady.expiryIndex());
+            assertThat(restarted.sessionRows()).isEqualTo(steady.sessionRows());
             assertThat(restarted.changes).isEqualTo(steady.changes);
+
+            assertThat(overlapping.evaluate(batch.timestampMillis, batch.operations))
+                    .isEqualTo(outcomes);
+            overlapping.commit(3);
         }
     }
 

@@ -14,6 +14,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
@@ -122,7 +123,7 @@ class SessionTableTest {
         assertThat(version(old)).as("nothing forgotten yet").isEqualTo(1);
         state.apply(1003, set("k", "c", started("c", 1, 400)));
         // "a" was used least recently: "old" was retried after it.
-        assertThat(state.sessions.floorMillis()).isEqualTo(201);
+        assertThat(state.sessionFloorMillis).isEqualTo(201);
         assertThat(reason(set("k", "a", started("a", 1, 200)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
         assertThat(version(old)).isEqualTo(1);
         assertThat(state.read("k")).contains("c");
@@ -166,8 +167,8 @@ class SessionTableTest {
                 state.apply(1000 + session, set("k", "x", started("s" + session, i, 100)));
             }
         }
-        assertThat(state.sessionRows.keySet()).containsExactlyInAnyOrder(bytes("s1"), bytes("s2"));
-        assertThat(state.sessions.floorMillis()).isEqualTo(101);
+        assertThat(state.sessionRows().keySet()).containsExactlyInAnyOrder(bytes("s1"), bytes("s2"));
+        assertThat(state.sessionFloorMillis).isEqualTo(101);
     }
 
     @Test
@@ -176,10 +177,10 @@ class SessionTableTest {
         state.apply(1001, set("k", "2", started("young", 1, 50)));
         long aDayLater = 1000 + SessionTable.MAX_UNUSED_MILLIS;
         state.apply(aDayLater - 1, Operations.delete(bytes("j"), null));
-        assertThat(state.sessionRows).hasSize(2);
+        assertThat(state.sessionRows()).hasSize(2);
         state.apply(aDayLater, Operations.delete(bytes("j"), null));
-        assertThat(state.sessionRows).containsOnlyKeys(bytes("young"));
-        assertThat(state.sessions.floorMillis()).isEqualTo(101);
+        assertThat(state.sessionRows()).containsOnlyKeys(bytes("young"));
+        assertThat(state.sessionFloorMillis).isEqualTo(101);
         state.reload();
         assertThat(reasonAt(aDayLater, set("k", "1", started("old", 1, 100)))).isEqualTo(ErrorReason.SESSION_EXPIRED);
         assertThat(state.apply(aDayLater, set("k", "2", started("young", 1, 50)))
@@ -189,7 +190,7 @@ class SessionTableTest {
                 .as("known still, and used again")
                 .isEqualTo(2);
         state.apply(aDayLater + 2, Operations.delete(bytes("j"), null));
-        assertThat(state.sessionRows).containsOnlyKeys(bytes("young"));
+        assertThat(state.sessionRows()).containsOnlyKeys(bytes("young"));
     }
 
     @Test
@@ -210,9 +211,9 @@ class SessionTableTest {
         assertThat(some.apply(1000, getAndSet("!", stamp("c", 4, 3))).get(0).hasSet())
                 .as("what it acknowledges counts no more")
                 .isTrue();
-        assertThat(some.sessionRows.get(bytes("c")).getOutcomesList())
+        assertThat(some.unacknowledged())
                 .extracting(outcome -> outcome.getSequence())
-                .containsExactly(3L, 4L);
+                .containsExactlyInAnyOrder(3L, 4L);
     }
 
     @Test
@@ -244,7 +245,7 @@ class SessionTableTest {
             }
             for (int from = 0; from < operations.size(); from += 4_096) {
                 var some = operations.subList(from, Math.min(from + 4_096, operations.size()));
-                assertThat(many.applyBatch(Batches.encode(1000, some))).allMatch(Outcome::hasSet, "the key was set");
+                assertThat(many.apply(1000, some)).allMatch(Outcome::hasSet, "the key was set");
             }
         }
     }
@@ -255,18 +256,17 @@ class SessionTableTest {
         some.apply(1000, Operations.set(bytes("k"), bytes("x".repeat(250)), null));
         for (int i = 0; i < 4; i++) {
             some.apply(1001 + i, getAndSet("x".repeat(250), started("s" + i, 1, 100 + i)));
-            assertThat(some.sessionRows.values().stream()
-                            .flatMap(row -> row.getOutcomesList().stream())
+            assertThat(some.unacknowledged().stream()
                             .mapToInt(outcome -> outcome.getOutcome().size())
                             .sum())
                     .isLessThanOrEqualTo(700);
         }
-        assertThat(some.sessionRows.keySet()).containsExactlyInAnyOrder(bytes("s2"), bytes("s3"));
-        assertThat(some.sessions.floorMillis()).isEqualTo(102);
+        assertThat(some.sessionRows().keySet()).containsExactlyInAnyOrder(bytes("s2"), bytes("s3"));
+        assertThat(some.sessionFloorMillis).isEqualTo(102);
     }
 
     @Test
-    void aSessionAtAllItsLimitsFitsIntoOneMessageBetweenNodes() {
+    void aSessionStopsGrowingAtItsLimits() {
         var limits = SessionTable.Limits.DEFAULT;
         var full = new MemoryState();
         var largest = ByteString.copyFrom(new byte[512 << 10]);
@@ -291,7 +291,27 @@ class SessionTableTest {
                 .isTrue();
         assertThat(reason(full, setBack(largest, item("c", sequence, items + 1, sequence))))
                 .isEqualTo(ErrorReason.SESSION_FULL);
-        assertThat(full.sessionRows.get(bytes("c")).getSerializedSize()).isLessThan((2 << 20) - (64 << 10));
+        assertThat(full.unacknowledged().stream()
+                        .mapToInt(outcome -> outcome.getOutcome().size())
+                        .sum())
+                .isLessThan(2 << 20);
+    }
+
+    /** Each row stays for its one late outcome, and with it a large one that was acknowledged. */
+    @Test
+    void acknowledgedOutcomesInRowsThatAreStillNeededAreLimitedToo() {
+        var some = new MemoryState(new SessionTable.Limits(3, 100, 100, 1000, 500, 1_000));
+        some.apply(1000, Operations.set(bytes("k"), bytes("x".repeat(200)), null));
+        var outcomes = new ArrayList<Outcome>();
+        for (int i = 1; i <= 20; i++) {
+            outcomes.addAll(some.apply(
+                    1000, getAndSet("x".repeat(200), stamp("c", i, i)), set("j", "v", stamp("c", 1_000 + i, i))));
+        }
+
+        assertThat(outcomes.get(outcomes.size() - 1).getRejected().getReason()).isEqualTo(ErrorReason.SESSION_FULL);
+        assertThat(some.sessionRows().get(bytes("c"))).hasSizeLessThan(7);
+        assertThat(some.apply(1000, set("j", "v", stamp("c", 2_000, 2_000)))).allMatch(Outcome::hasSet);
+        assertThat(some.sessionRows().get(bytes("c"))).hasSize(1);
     }
 
     @Test
@@ -339,7 +359,8 @@ class SessionTableTest {
         var rejected = state.apply(1000, set("k", "x", started("c", 1, 1000))).get(0);
         long accepted = rejected.getRejected().getSessionsFromMillis();
         assertThat(accepted).isEqualTo(anHourAhead + 1);
-        assertThat(reasonAt(1000, set("k", "x", started("d", 1, accepted)))).isEqualTo(ErrorReason.ERROR_REASON_UNSPECIFIED);
+        assertThat(reasonAt(1000, set("k", "x", started("d", 1, accepted))))
+                .isEqualTo(ErrorReason.ERROR_REASON_UNSPECIFIED);
     }
 
     @Test
@@ -348,7 +369,7 @@ class SessionTableTest {
         assertThat(reason(set("k", "x", stamp("x".repeat(65), 1, 1)))).isEqualTo(ErrorReason.INVALID_SESSION);
         assertThat(reason(set("k", "x", stamp("c", 0, 0)))).isEqualTo(ErrorReason.INVALID_SESSION);
         assertThat(reason(set("k", "x", stamp("c", -1, 0)))).isEqualTo(ErrorReason.INVALID_SESSION);
-        assertThat(state.sessionRows).isEmpty();
+        assertThat(state.sessionRows()).isEmpty();
         assertThat(state.revision).isZero();
     }
 
@@ -370,16 +391,17 @@ class SessionTableTest {
             var outcome = steady.apply(now, operation);
             restarted.reload();
             assertThat(restarted.apply(now, operation)).isEqualTo(outcome);
-            assertThat(restarted.sessionRows).isEqualTo(steady.sessionRows);
-            assertThat(restarted.sessions.floorMillis()).isEqualTo(steady.sessions.floorMillis());
+            assertThat(restarted.sessionRows()).isEqualTo(steady.sessionRows());
+            assertThat(restarted.sessionFloorMillis).isEqualTo(steady.sessionFloorMillis);
             if (steady.revision > before) {
                 assertThat(applied.add(stamp.getClientId().toStringUtf8() + stamp.getSequence()))
                         .as("%s applied once", stamp)
                         .isTrue();
             }
-            assertThat(steady.sessionRows.size()).isLessThanOrEqualTo(FEW.sessions());
-            assertThat(steady.sessionRows.values().stream()
-                            .mapToInt(row -> row.getOutcomesCount())
+            assertThat(steady.sessionRows().size()).isLessThanOrEqualTo(FEW.sessions());
+            assertThat(steady.unacknowledged()).hasSizeLessThanOrEqualTo(FEW.outcomes());
+            assertThat(steady.sessionRows().values().stream()
+                            .mapToInt(Map::size)
                             .sum())
                     .isLessThanOrEqualTo(FEW.outcomes());
         }
@@ -418,7 +440,10 @@ class SessionTableTest {
     }
 
     private static ErrorReason reason(MemoryState state, byte[] operation) {
-        return state.apply(state.timestampMillis, operation).get(0).getRejected().getReason();
+        return state.apply(state.timestampMillis, operation)
+                .get(0)
+                .getRejected()
+                .getReason();
     }
 
     private static byte[] getAndSet(String value, SessionStamp stamp) {

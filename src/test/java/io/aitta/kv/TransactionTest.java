@@ -63,8 +63,8 @@ class TransactionTest {
                 .get(0)
                 .getRejected();
         assertThat(rejected.getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
-        assertThat(rejected.getMessage()).contains("operation 2 of the then operations", "more than 1000000 bytes");
-        assertThat(state.values.get(bytes("log")).getValue().size()).isEqualTo(400_000);
+        assertThat(rejected.getMessage()).contains("more than 1000000 bytes");
+        assertThat(state.values().get(bytes("log")).getValue().size()).isEqualTo(400_000);
         assertThat(state.changes).isEmpty();
     }
 
@@ -90,7 +90,7 @@ class TransactionTest {
         assertThat(outcomes.get(2).getAppend().getVersion()).isEqualTo(4);
         assertThat(state.read("a")).contains("2!");
         assertThat(state.read("b")).contains("y");
-        assertThat(state.values).containsOnlyKeys(bytes("a"), bytes("b"));
+        assertThat(state.values()).containsOnlyKeys(bytes("a"), bytes("b"));
         assertThat(state.changes).hasSize(2);
     }
 

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.node.config.DataDirectory;
 import io.aitta.node.config.Settings;
 import io.aitta.storage.journal.PostgresServer;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.io.IOException;
@@ -49,7 +49,7 @@ class LostBinlogsTest {
 
     private static void write(ReplicaStore replica) {
         var set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
-        replica.apply(1, 1, Batches.encode(1, List.of(set)));
+        Entries.apply(replica, 1, List.of(set));
     }
 
     private void changeStore(Consumer<ReplicaStore> change) throws IOException {

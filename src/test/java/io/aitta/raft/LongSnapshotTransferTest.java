@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** Clients write gigabytes to a partition while replica C fetches a snapshot of it. */
 class LongSnapshotTransferTest {
     private static final long GIB = 1L << 30;
-    private static final byte[] BATCH = new byte[SizeLimits.BATCH];
+    private static final byte[] BATCH = new byte[SizeLimits.OPERATION];
 
     private final Bench primary = Bench.primary();
 

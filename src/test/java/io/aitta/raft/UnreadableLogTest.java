@@ -17,8 +17,8 @@ class UnreadableLogTest {
     @BeforeEach
     void letCLagAndLoseB() {
         primary.tell(new Input.PeerUnreachable(C));
-        for (long written = 0; written < 2 * primary.raft.config.residentBytes(); written += SizeLimits.BATCH) {
-            primary.tell(new Input.Propose(new byte[SizeLimits.BATCH]));
+        for (long written = 0; written < 2 * primary.raft.config.residentBytes(); written += SizeLimits.OPERATION) {
+            primary.tell(new Input.Propose(new byte[SizeLimits.OPERATION]));
             primary.acknowledge(B, primary.status().lastIndex().value());
         }
         primary.tell(new Input.StoreFlushed(primary.status().commitIndex(), term(1)));

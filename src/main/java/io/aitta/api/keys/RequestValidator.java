@@ -22,7 +22,7 @@ public record RequestValidator(LimitSettings limits) {
      * The largest operation that certainly fits into a log entry, which is one row of the binlog. It equals the maximum
      * of {@code aitta.replication.batch-bytes}.
      */
-    static final int MAX_OPERATION_BYTES = SizeLimits.BATCH;
+    static final int MAX_OPERATION_BYTES = SizeLimits.OPERATION;
 
     public void key(ByteString key, String field) {
         if (key.isEmpty()) {

@@ -85,8 +85,8 @@ final class Client {
         if (hasFailed) {
             return;
         }
-        if (request.byteCount > SizeLimits.BATCH - queuedBytes) {
-            throw RedisException.tooLarge("the transaction", SizeLimits.BATCH);
+        if (request.byteCount > SizeLimits.OPERATION - queuedBytes) {
+            throw RedisException.tooLarge("the transaction", SizeLimits.OPERATION);
         }
         queued.add(request);
         queuedBytes += request.byteCount;

@@ -19,8 +19,8 @@ import java.util.stream.IntStream;
 
 /** One command with its arguments, of which the first is the command's name. Methods throw {@link RedisException}. */
 final class Request {
-    /** The maximum size of an atomic operation in bytes. It leaves space for the rest of a log entry. */
-    private static final int MAX_AT_ONCE = SizeLimits.BATCH - 1024;
+    /** The maximum size of an atomic operation in bytes. It leaves space for its session stamp. */
+    private static final int MAX_AT_ONCE = SizeLimits.OPERATION - 1024;
 
     final Command command;
     final Client client;

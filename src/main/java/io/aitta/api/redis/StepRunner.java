@@ -260,7 +260,7 @@ final class StepRunner {
             for (int i = 0; i < steps.size(); i++) {
                 var step = steps.get(i);
                 // An inquiry that was applied has taken the number, so the first attempt cannot be done any more.
-                boolean hasLostNumber = step.outcome.hasDeleteRange();
+                boolean hasLostNumber = step.outcome.hasMarker();
                 boolean isOvertaken = i < lastDone && !wasDone(step);
                 step.isPerhapsDone &= !hasLostNumber;
                 if (hasLostNumber || isOvertaken) {

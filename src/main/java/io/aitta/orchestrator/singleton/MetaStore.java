@@ -43,7 +43,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     /** The maximum number of history records that are requested at the same time. */
     private static final int READ_AT_ONCE = 64;
     /** The maximum size of the values of an operation. Its keys need some space too. */
-    private static final int CAPACITY = SizeLimits.BATCH - 1_000;
+    private static final int CAPACITY = SizeLimits.OPERATION - 1_000;
 
     private static final byte[] HEAD = "head".getBytes(StandardCharsets.UTF_8);
 

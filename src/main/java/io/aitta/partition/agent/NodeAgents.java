@@ -92,7 +92,11 @@ public interface NodeAgents {
 
     /** The marker of a comparison: an operation to write to the log. It changes no data. */
     static byte[] marker(String comparison) {
-        return Operations.marker(ByteString.copyFromUtf8("comparison " + comparison));
+        return Operations.marker(markerName(comparison));
+    }
+
+    static ByteString markerName(String comparison) {
+        return ByteString.copyFromUtf8("comparison " + comparison);
     }
 
     /**

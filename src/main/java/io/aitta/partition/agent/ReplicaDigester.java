@@ -1,7 +1,7 @@
 package io.aitta.partition.agent;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.partition.agent.NodeAgent.GetDigest;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.agent.NodeAgents.Digest.State;
@@ -150,12 +150,13 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
             return Digest.failed("its node takes part in " + MAX_IN_PROGRESS + " comparisons already; try again later");
         }
         var run = new Run(key);
-        var marker = NodeAgents.marker(key.comparison());
+        var marker = NodeAgents.markerName(key.comparison());
         var self = getContext().getSelf();
         var look = new Consumer<Entry>() {
             @Override
             public void accept(Entry entry) {
-                if (entry.command() instanceof Data data && Batches.holds(data.batch(), marker)) {
+                if (entry.command() instanceof Data data
+                        && EffectsCodec.decode(data.batch()).getMarkersList().contains(marker)) {
                     replica.appliedListeners().remove(this);
                     self.tell(take(key, replica));
                 }

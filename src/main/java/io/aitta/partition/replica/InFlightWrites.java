@@ -1,10 +1,12 @@
 package io.aitta.partition.replica;
 
+import com.google.protobuf.WireFormat;
 import io.aitta.node.metrics.ReplicaMetrics;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Replica.Write;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
@@ -18,7 +20,8 @@ import java.util.function.LongSupplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Writes that are in the binlog and not committed yet, by log index. Ensures that each write gets a response, with one
+ * Writes that are in the binlog and not committed yet, by log index. Holds their outcomes until then,
+ * and ensures that each write gets a response, with one
  * message for each node that sent some of them. Used only by the log's actor, and by its parent after the log has
  * terminated.
  */
@@ -34,7 +37,13 @@ final class InFlightWrites {
      * @param proposedNanos when the writes were proposed
      * @param acceptedNanos when the writes were in the binlog
      */
-    private record Batch(Term term, List<Write> writes, long sinceNanos, long proposedNanos, long acceptedNanos) {
+    private record Batch(
+            Term term,
+            List<Write> writes,
+            List<byte[]> outcomes,
+            long sinceNanos,
+            long proposedNanos,
+            long acceptedNanos) {
         /**
          * The writes that get their response when committed. FAST writes were acknowledged when they were appended to
          * the log.
@@ -51,6 +60,8 @@ final class InFlightWrites {
     /** The writes that {@code RaftNode} is being asked to append to the log; empty most of the time. */
     private List<Write> proposed = List.of();
 
+    private List<byte[]> proposedOutcomes = List.of();
+    private List<Write> rest = List.of();
     private long proposedNanos;
     private long applyingNanos;
     private long begun;
@@ -65,10 +76,36 @@ final class InFlightWrites {
         this.metrics = metrics;
     }
 
-    void propose(List<Write> writes) {
-        proposed = writes;
+    /** Takes over a batch of the replica, of which {@code proposal.rest()} has to go back. */
+    void propose(Proposer.Proposal proposal) {
+        proposed = new ArrayList<>(proposal.writes().size());
+        int next = 0;
+        for (var write : proposal.writes()) {
+            var outcomes = proposal.outcomes().subList(next, next + write.count());
+            next += write.count();
+            // The client of a FAST write must not take a rejection for success.
+            proposed.add(
+                    write.fast() && outcomes.stream().anyMatch(InFlightWrites::isRejection) ? write.byQuorum() : write);
+        }
+        proposedOutcomes = proposal.outcomes();
+        rest = proposal.rest();
         proposedNanos = nanos.getAsLong();
         begun++;
+    }
+
+    private static boolean isRejection(byte[] outcome) {
+        return WireFormat.getTagFieldNumber(outcome[0]) == Outcome.REJECTED_FIELD_NUMBER;
+    }
+
+    /** Counts a batch that goes back to the replica as a whole. */
+    void decline(List<Write> writes) {
+        rest = writes;
+        begun++;
+    }
+
+    /** The writes of the last batch that were not evaluated. */
+    List<Write> rest() {
+        return rest;
     }
 
     /** The number of proposed batches. The replica reads it when the log has stopped. */
@@ -83,7 +120,9 @@ final class InFlightWrites {
      */
     int accepted(LogIndex index, Term term) {
         var writes = proposed;
+        var outcomes = proposedOutcomes;
         proposed = List.of();
+        proposedOutcomes = List.of();
         var fast = new ArrayList<Write>();
         int operations = 0;
         for (var write : writes) {
@@ -103,15 +142,8 @@ final class InFlightWrites {
             cutOff.clear();
         }
         long since = writes.isEmpty() ? proposedNanos : writes.get(0).sinceNanos();
-        batches.put(index, new Batch(term, writes, since, proposedNanos, nanos.getAsLong()));
+        batches.put(index, new Batch(term, writes, outcomes, since, proposedNanos, nanos.getAsLong()));
         return operations;
-    }
-
-    /** Takes back the proposed writes, because they were not appended to the log. Empty if none were proposed. */
-    List<Write> declined() {
-        var writes = proposed;
-        proposed = List.of();
-        return writes;
     }
 
     /** The entry at {@code index} is committed, and about to be applied. */
@@ -122,16 +154,12 @@ final class InFlightWrites {
         }
     }
 
-    /**
-     * Responds to the writes of the entry at {@code index}, which was applied.
-     *
-     * @param outcomes outcomes of the entry's operations; empty if it has none
-     */
-    void applied(LogIndex index, Term term, List<byte[]> outcomes) {
+    /** Responds to the writes of the entry at {@code index}, which was applied. */
+    void applied(LogIndex index, Term term) {
         var batch = batches.get(index);
         if (batch != null && batch.term().equals(term)) {
             batches.remove(index);
-            respond(index.value(), batch.writes(), outcomes, stages(batch));
+            respond(index.value(), batch.writes(), batch.outcomes(), stages(batch));
         } else if (batch != null) {
             rejectDisplaced(index, batch.term());
         }
@@ -222,7 +250,8 @@ final class InFlightWrites {
     }
 
     void respondAllUnknown(String message) {
-        respondUnknown(declined(), message);
+        respondUnknown(proposed, message);
+        proposed = List.of();
         batches.values().forEach(batch -> respondUnknown(batch.awaitingCommit(), message));
         batches.clear();
     }

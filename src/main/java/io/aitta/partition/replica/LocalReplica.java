@@ -64,6 +64,9 @@ public final class LocalReplica {
      * invalid.
      */
     volatile long leasedSinceNanos = Long.MAX_VALUE;
+    /** Whether the log takes the next batch before the earlier ones are committed. */
+    volatile boolean batchesMayOverlap;
+
     /** Whether requests wait in the {@link Replica} actor, so that {@link ReplicaLog} must wake it after each step. */
     volatile boolean requestsWait;
     /**

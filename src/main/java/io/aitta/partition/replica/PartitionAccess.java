@@ -45,7 +45,7 @@ public interface PartitionAccess {
         QUORUM,
         /**
          * After the primary has it on disk. It is lost if the primary is lost before a majority has it. A write that
-         * may not fit into the limits of its log entry is acknowledged as with {@link #QUORUM}.
+         * is rejected gets its response as with {@link #QUORUM}.
          */
         FAST
     }

@@ -3,7 +3,6 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.WriteStages;
@@ -213,8 +212,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         IDLE,
         /** Sent by the log when its status has changed, or when it has made progress while requests wait. */
         LOG_PROGRESSED,
-        /** Sent by the log when a batch is in the binlog. */
-        BATCH_APPENDED,
+
         /** Some time has passed while requests wait. */
         TICK,
         /** The next batch may be sent to the log. */
@@ -223,6 +221,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         /** The log has stopped. This arrives after all of its messages. */
         LOG_GONE
     }
+
+    /** Sent by the log when a batch is in the binlog, with the writes that did not fit into the entry. */
+    record Appended(List<Write> rest) implements Command {}
 
     /** Sent by the log with writes that were not appended to the binlog. */
     record Returned(List<Write> writes, Effect.Reason reason, String message) implements Command {}
@@ -350,7 +351,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Write.class, this::onWrite)
-                .onMessageEquals(Signal.BATCH_APPENDED, this::onBatchAppended)
+                .onMessage(Appended.class, this::onAppended)
                 .onMessageEquals(Signal.LOG_PROGRESSED, this::onProgress)
                 .onMessage(Read.class, this::onRead)
                 .onMessage(Returned.class, this::onReturned)
@@ -405,7 +406,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                     .replicas()
                     .disks()
                     .growthRejection(status.membership())
-                    .ifPresent(why -> writes.takeOut(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
+                    .ifPresent(
+                            why -> writes.takeOut(Operations::adds, write -> write.reject(ErrorReason.DISK_FULL, why)));
         }
     }
 
@@ -426,33 +428,16 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (batch.isEmpty()) {
             return;
         }
-        var operations = new ArrayList<byte[]>();
-        batch.forEach(write -> operations.addAll(write.operations()));
-        if (batch.stream().anyMatch(Write::fast)) {
-            keepFastOnly(batch, Batches.surelyFitting(operations));
-        }
+
         throttle.batchWent(now);
         proposing = batch;
         proposed++;
-        local.log.tell(new ReplicaLog.Propose(Batches.encode(local.nowMillis(), operations), batch));
+        local.log.tell(new ReplicaLog.Propose(batch));
     }
 
-    /**
-     * Operations after the first {@code sure} ones may be rejected when they are applied, and their clients must then
-     * know.
-     */
-    private static void keepFastOnly(List<Write> batch, int sure) {
-        int end = 0;
-        for (int i = 0; i < batch.size(); i++) {
-            end += batch.get(i).count();
-            if (end > sure) {
-                batch.set(i, batch.get(i).byQuorum());
-            }
-        }
-    }
-
-    private Behavior<Command> onBatchAppended() {
+    private Behavior<Command> onAppended(Appended appended) {
         proposing = null;
+        writes.putBack(appended.rest());
         handleWaiting();
         return stopLogIfDone();
     }
@@ -547,6 +532,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return uncommitted == 0
                 ? !writes.isEmpty()
                 : writes.fillBatch()
+                        && local.batchesMayOverlap
                         && uncommitted < replicaContext.replication().maxUncommitted();
     }
 
@@ -643,7 +629,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
     private void forward(Request request, ReplicaRefs.Ref to) {
         if (request.hops() >= MAX_HOPS) {
-            request.reject(ErrorReason.NO_PRIMARY, "forwarded " + MAX_HOPS + " times without finding the primary of " + id);
+            request.reject(
+                    ErrorReason.NO_PRIMARY, "forwarded " + MAX_HOPS + " times without finding the primary of " + id);
         } else {
             request.forward(to);
         }
@@ -735,8 +722,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      * Takes back the proposed writes that the log has not begun. It has responded to the others, or they are in flight.
      */
     private void takeBackProposal() {
-        if (proposing != null && inFlight.begun() < proposed) {
-            writes.putBack(proposing);
+        if (proposing != null) {
+            writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());
         }
         proposing = null;
     }
@@ -822,6 +809,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onPostStop() {
         replicaContext.replicas().remove(local);
         local.publish(null);
+        takeBackProposal();
         inFlight.respondAllUnknown("node " + replicaContext.self() + " stopped");
         var message = state.isRetired()
                 ? "the replica of " + id + " on " + replicaContext.self() + " was removed"

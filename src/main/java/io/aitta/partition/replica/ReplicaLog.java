@@ -57,8 +57,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** An input that only {@link RaftNode} handles. */
     record Decide(Input input) implements Command {}
 
-    /** A batch of the parent, which gets {@link Replica.Signal#BATCH_APPENDED} or {@link Replica.Returned}. */
-    record Propose(byte[] batch, List<Replica.Write> writes) implements Command {}
+    /** A batch of the parent, which gets {@link Replica.Appended} or {@link Replica.Returned}. */
+    record Propose(List<Replica.Write> writes) implements Command {}
 
     /** Asks for a report on the group; empty unless this is its primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> response) implements Command {}
@@ -87,6 +87,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private final ReplicaContext replicaContext;
     private final LocalReplica local;
     private final InFlightWrites inFlight;
+    private final Proposer proposer;
     private final ActorRef<Replica.Command> parent;
     private final IncomingSnapshot snapshot;
     private final Corruption corruption;
@@ -106,8 +107,22 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     static Behavior<Command> create(
             PartitionId id, ReplicaContext replicaContext, LocalReplica local, InFlightWrites inFlight) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new ReplicaLog(context, timers, id, replicaContext, local, inFlight)));
+        return create(
+                id,
+                replicaContext,
+                local,
+                inFlight,
+                new Proposer(local, replicaContext.limits().batchBytes()));
+    }
+
+    static Behavior<Command> create(
+            PartitionId id,
+            ReplicaContext replicaContext,
+            LocalReplica local,
+            InFlightWrites inFlight,
+            Proposer proposer) {
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new ReplicaLog(context, timers, id, replicaContext, local, inFlight, proposer)));
     }
 
     /** The persistence id. It has the node's name, because several nodes may share a database. */
@@ -125,7 +140,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             PartitionId id,
             ReplicaContext replicaContext,
             LocalReplica local,
-            InFlightWrites inFlight) {
+            InFlightWrites inFlight,
+            Proposer proposer) {
         super(PersistenceId.ofUniqueId(persistenceId(replicaContext.self(), id)));
         this.context = context;
         this.timers = timers;
@@ -133,6 +149,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         this.replicaContext = replicaContext;
         this.local = local;
         this.inFlight = inFlight;
+        this.proposer = proposer;
         this.parent = local.actor();
         this.corruption = replicaContext.replicas().corruption();
         this.snapshot = new IncomingSnapshot(context, replicaContext, local);
@@ -186,9 +203,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 return handleReady(ready, state, true, () -> {});
             }
             if (command instanceof Propose propose) {
-                inFlight.propose(propose.writes());
-                proposedBytes = propose.batch().length;
-                return decide(new Input.Propose(propose.batch()), state);
+                return propose(propose.writes(), state);
             }
             if (command instanceof EntriesRead read) {
                 var entries = entriesOf(
@@ -328,6 +343,28 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         return handleReady(raft.decide(input, local.nowNanos()), state, false, () -> {});
     }
 
+    /** Evaluates writes and appends their effects to the log, or gives them back unevaluated. */
+    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> propose(
+            List<Replica.Write> writes, BinlogState state) {
+        var status = raft.status(local.nowNanos());
+        var declined = raft.checkProposal()
+                .or(() -> proposer.mayEvaluate(status)
+                        ? Optional.empty()
+                        : Optional.of(new Effect.Declined(Effect.Reason.WINDOW_FULL, "the log is not applied yet")));
+        if (declined.isPresent()) {
+            inFlight.decline(writes);
+            // The parent must see the status that led to this.
+            publish();
+            parent.tell(new Replica.Returned(
+                    writes, declined.get().reason(), declined.get().message()));
+            return Effect().none();
+        }
+        var proposal = local.stalls.watch(() -> proposer.evaluate(writes, status));
+        inFlight.propose(proposal);
+        proposedBytes = proposal.entry().length;
+        return decide(new Input.Propose(proposal.entry()), state);
+    }
+
     /** @param after runs when the events are durable and all effects are done */
     private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> handleReady(
             Ready ready, BinlogState state, boolean unstash, Runnable after) {
@@ -369,10 +406,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             if (writes > 0) {
                 replicaContext.replicas().writesOrdered.add(writes);
                 replicaContext.metrics().ordered(writes, proposedBytes);
-                parent.tell(Replica.Signal.BATCH_APPENDED);
+                parent.tell(new Replica.Appended(inFlight.rest()));
             }
         } else if (effect instanceof Effect.Declined declined) {
-            onDeclined(declined);
+            context.getLog().debug("Replica {} declined: {}", id, declined.message());
         } else if (effect instanceof Effect.ReadLog read) {
             readLog(read.peer(), read.from(), read.maxBytes(), state, rows -> new EntriesRead(read, rows));
         } else if (effect instanceof Effect.FetchSnapshot fetchFrom) {
@@ -399,23 +436,16 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
     }
 
-    private void onDeclined(Effect.Declined declined) {
-        var writes = inFlight.declined();
-        if (writes.isEmpty()) {
-            context.getLog().debug("Replica {} declined: {}", id, declined.message());
-            return;
-        }
-        // The parent must see the status that led to this.
-        publish();
-        parent.tell(new Replica.Returned(writes, declined.reason(), declined.message()));
-    }
-
     private void apply(Effect.Apply apply, BinlogState state) {
         for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {
             var entry = state.durable().log().entry(index);
             local.applying = index.value();
             inFlight.applying(index);
-            inFlight.applied(index, entry.term(), local.stalls.watch(() -> applyToStore(entry, state)));
+            local.stalls.watch(() -> {
+                applyToStore(entry, state);
+                return null;
+            });
+            inFlight.applied(index, entry.term());
         }
         // An offer that was sent before the last snapshot was installed may have started another fetch.
         snapshot.cancel();
@@ -427,18 +457,18 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
      * Applies an entry. Every term begins with an entry without data, so the store's apply state always has the
      * membership.
      */
-    private List<byte[]> applyToStore(Entry entry, BinlogState state) {
+    private void applyToStore(Entry entry, BinlogState state) {
         long index = entry.index().value();
         long term = entry.term().value();
-        List<byte[]> outcomes = List.of();
+
         if (entry.command() instanceof io.aitta.raft.Command.Data data) {
-            outcomes = local.store().apply(index, term, data.batch());
+            local.store().apply(index, term, data.batch());
+            proposer.applied(entry.term());
             replicaContext.replicas().bytesApplied.add(data.batch().length);
         } else {
             local.store().skip(index, term, state.durable().log().membershipAt(entry.index()));
         }
         local.applied(entry);
-        return outcomes;
     }
 
     /** Revokes the lease for local readers before a message is sent that may make another replica primary. */
@@ -469,6 +499,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private void publish() {
         var before = local.status().orElse(null);
         var now = raft.status(local.nowNanos());
+        proposer.onStatus(now);
+        local.batchesMayOverlap = proposer.mayOverlap();
         if (now.transferring() && (before == null || !before.transferring())) {
             local.transferSinceNanos = local.nowNanos();
         }

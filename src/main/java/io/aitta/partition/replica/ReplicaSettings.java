@@ -41,7 +41,7 @@ public record ReplicaSettings(
                         replication.bytes("queued-write-bytes", MIB, Integer.MAX_VALUE),
                         replication.integer("queued-reads", 1, 1_000_000),
                         replication.integer("batch-operations", 1, 100_000),
-                        replication.bytes("batch-bytes", 1, SizeLimits.ENTRY_CHANGES),
+                        replication.bytes("batch-bytes", 1, SizeLimits.BATCH),
                         SizeLimits.MESSAGE),
                 store.bytes("block-cache", MIB, Integer.MAX_VALUE),
                 store.bytes("write-buffer", MIB, Integer.MAX_VALUE),

@@ -1,7 +1,6 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.Batches;
 import io.aitta.partition.replica.Replica.Write;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import java.util.ArrayDeque;
@@ -16,8 +15,6 @@ import java.util.function.Predicate;
  * only in part, its first operations are accepted. Used by one actor.
  */
 final class WriteQueue {
-    /** The maximum bytes that a batch needs for each operation, in addition to the operation itself. */
-    private static final int SEPARATOR_BYTES = Batches.overheadBytes(1) - Batches.overheadBytes(0);
 
     private final ReplicaLimits limits;
     private final ArrayDeque<Write> writes = new ArrayDeque<>();
@@ -87,7 +84,7 @@ final class WriteQueue {
     }
 
     /**
-     * Removes the operations for one log entry: about {@code batchBytes}, but at least one operation if any is within its
+     * Removes the operations to evaluate for one log entry: about {@code batchBytes}, but at least one operation if any is within its
      * deadline.
      *
      * @param mostOperations at least 1
@@ -106,7 +103,7 @@ final class WriteQueue {
             }
             int fitting = 0;
             while (!full && fitting < write.count()) {
-                int size = write.operations().get(fitting).length + SEPARATOR_BYTES;
+                int size = write.operations().get(fitting).length;
                 full = taken == mostOperations || taken > 0 && takenBytes + size > limits.batchBytes();
                 if (!full) {
                     fitting++;

@@ -1,14 +1,14 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.KeySpan;
-import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.StoredChanges;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
 import org.rocksdb.RocksDBException;
 
-/** Encodes and reads the changes of log entries. Each entry that changed anything has one row, under its log index. */
+/** Reads the changes of log entries. Each entry that changed anything is kept as a row, under its log index. */
 final class ChangeRows {
     /** The maximum amount that one call reads, even if it finds no changes. */
     private static final int LOOKED_AT_BYTES = 4 << 20;
@@ -16,15 +16,6 @@ final class ChangeRows {
     private static final int LOOKED_AT_ROWS = 10_000;
 
     private ChangeRows() {}
-
-    static byte[] encode(long timestampMillis, List<Change> changes) {
-        return StoredChanges.newBuilder()
-                .setRecordVersion(Rows.RECORD_VERSION)
-                .setTimestampMillis(timestampMillis)
-                .addAllChanges(changes)
-                .build()
-                .toByteArray();
-    }
 
     /** Empty if changes after {@code afterIndex} are not all kept. */
     static Optional<ReplicaStore.Changes> read(RowSnapshot snapshot, long afterIndex, KeySpan span, int maxBytes)
@@ -41,7 +32,7 @@ final class ChangeRows {
                 snapshot.isAt(RowKeys.CHANGES);
                 snapshot.next()) {
             var row = snapshot.value();
-            long index = RowKeys.changesIn(snapshot.row());
+            long index = RowKeys.leadingLong(snapshot.row());
             var inside = new ReplicaStore.Changed(index, decode(row)).within(span);
             boolean isInside = inside.changes().getChangesCount() > 0;
             bytes += isInside ? inside.changes().getSerializedSize() : 0;
@@ -60,13 +51,18 @@ final class ChangeRows {
                 entries, Math.max(afterIndex, snapshot.applyState().getAppliedIndex())));
     }
 
-    private static StoredChanges decode(byte[] row) {
-        var changes = Rows.parse(StoredChanges.parser(), row);
-        if (changes.getRecordVersion() != Rows.RECORD_VERSION) {
-            throw new StoreException("a row of changes has record version "
-                    + Integer.toUnsignedString(changes.getRecordVersion()) + "; this release knows "
-                    + Rows.RECORD_VERSION);
+    /** @throws StoreException if the row is not a log entry */
+    static StoredChanges decode(byte[] row) {
+        Effects effects;
+        try {
+            effects = EffectsCodec.decode(row);
+        } catch (IllegalArgumentException e) {
+            throw StoreException.corrupt(e.getMessage());
         }
-        return changes;
+        return StoredChanges.newBuilder()
+                .setRecordVersion(Rows.RECORD_VERSION)
+                .setTimestampMillis(effects.getTimestampMillis())
+                .addAllChanges(EffectsCodec.forWatchers(effects))
+                .build();
     }
 }

@@ -41,11 +41,16 @@ final class CloseGuard {
             corruption.check("the store", e);
             throw failure(directory, doing, e);
         } catch (StoreException e) {
-            corruption.check("the store", e);
-            throw e;
+            throw reported(e);
         } finally {
             lock.readLock().unlock();
         }
+    }
+
+    /** Reports a failure if it means corrupt data, and returns it. */
+    StoreException reported(StoreException failure) {
+        corruption.check("the store", failure);
+        return failure;
     }
 
     /** Does nothing if the store is closed, because closing the store has then done this work. */

@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -50,9 +51,9 @@ public final class ContentDigest {
     void add(ByteString typedKey, byte[] row) {
         var kind =
                 switch (typedKey.byteAt(0)) {
-                    case RowKeys.VALUE, RowKeys.FIELD -> values;
-                    case RowKeys.SESSION -> sessions;
-                    case RowKeys.EXPIRY -> expiry;
+                    case RowLayout.VALUE, RowLayout.FIELD -> values;
+                    case RowLayout.SESSION -> sessions;
+                    case RowLayout.EXPIRY -> expiry;
                     default ->
                         throw new StoreException("a row of the store is of type " + typedKey.byteAt(0)
                                 + ", which is unknown: it is corrupt, or of a newer release");

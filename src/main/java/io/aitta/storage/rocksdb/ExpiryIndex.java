@@ -1,112 +1,67 @@
 package io.aitta.storage.rocksdb;
 
-import com.google.protobuf.ByteString;
-import io.aitta.kv.KvReader.Expiring;
-import io.aitta.proto.record.v1.StoredValue;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.List;
-import java.util.Map;
-import java.util.Optional;
+import io.aitta.kv.RowLayout;
+import io.aitta.kv.RowLayout.ExpiryEntry;
+import java.util.Arrays;
 import java.util.OptionalLong;
 import org.rocksdb.RocksDBException;
-import org.rocksdb.WriteBatch;
 
 /**
- * The rows that store when each key expires, and the position of the first one. Due entries are removed from the front.
- * Without the remembered position, every search would have to skip all removed rows that are not compacted yet.
+ * Remembers where the expiry index begins. Due entries are deleted from the front, so without this every search would
+ * have to skip all tombstones that are not compacted yet.
  *
- * <p>Used by one thread at a time, except {@link #isExact} and {@link #next}.
+ * <p>Changed by one thread at a time; any thread may read.
  */
 final class ExpiryIndex {
-    private static final Comparator<Expiring> ORDER = Comparator.comparingLong(Expiring::expiresAtMillis)
-            .thenComparing(Expiring::key, ByteString.unsignedLexicographicalComparator());
 
-    private static final byte[] NOTHING = {};
+    private static final byte[] START = RowLayout.start(RowLayout.EXPIRY);
+    private static final byte[] END = RowLayout.end(RowLayout.EXPIRY);
 
-    /** No entry comes before this one. Null: there are no entries, or the first one was not looked for yet. */
-    private volatile Expiring earliest;
-    /** Whether {@link #earliest} is the first entry, and not one that was removed since. */
+    /** No entry is before this row key; {@link #END} if there is none. */
+    private volatile byte[] lowerBound = START;
+
+    /** Whether {@link #lowerBound} is the first entry, or {@link #END}. */
     private volatile boolean exact;
 
     /** Called after rows were replaced. */
     void forget() {
         exact = false;
-        earliest = null;
+        lowerBound = START;
     }
 
     boolean isExact() {
         return exact;
     }
 
-    /**
-     * Looks for the first entry. It is not before the one that was the first before, so no removed rows are skipped
-     * twice.
-     */
+    /** Finds the first entry. No tombstone is skipped twice. */
     void find(RowSnapshot snapshot) throws RocksDBException {
-        snapshot.seek(RowKeys.EXPIRY, earliest == null ? ByteString.EMPTY : RowKeys.expiry(earliest));
-        earliest = here(snapshot);
+        if (lowerBound != END) {
+            snapshot.seek(lowerBound);
+            lowerBound = snapshot.isAt(RowLayout.EXPIRY) ? snapshot.typedRow().toByteArray() : END;
+        }
         exact = true;
     }
 
     /** When the first entry expires, if it {@link #isExact}. */
     OptionalLong next() {
-        var now = earliest;
-        return now == null ? OptionalLong.empty() : OptionalLong.of(now.expiresAtMillis());
+        byte[] first = lowerBound;
+        return first.length == 1
+                ? OptionalLong.empty()
+                : OptionalLong.of(ExpiryEntry.of(first).expiresAtMillis());
     }
 
-    boolean mayBeDue(long nowMillis) {
-        var first = earliest;
-        return !exact || first != null && first.expiresAtMillis() <= nowMillis;
+    /** Where to seek instead of {@code from}, to get the same rows without skipping tombstones. */
+    byte[] skipTombstones(byte[] from) {
+        byte[] first = lowerBound;
+        return from[0] == RowLayout.EXPIRY && Arrays.compareUnsigned(from, first) < 0 ? first : from;
     }
 
-    List<Expiring> due(RowSnapshot snapshot, long nowMillis, int limit) throws RocksDBException {
-        find(snapshot);
-        var entries = new ArrayList<Expiring>();
-        var entry = earliest;
-        while (entry != null && entry.expiresAtMillis() <= nowMillis && entries.size() < limit) {
-            entries.add(entry);
-            snapshot.next();
-            entry = here(snapshot);
-        }
-        return entries;
-    }
-
-    private static Expiring here(RowSnapshot snapshot) throws RocksDBException {
-        return snapshot.isAt(RowKeys.EXPIRY) ? RowKeys.expiryIn(snapshot.row()) : null;
-    }
-
-    /** Adds the index's part to the rows that an entry writes. */
-    static void write(WriteBatch rows, int dataId, int generation, List<Expiring> unindexed, List<Expiring> indexed)
-            throws RocksDBException {
-        for (Expiring entry : unindexed) {
-            rows.delete(RowKeys.row(dataId, generation, RowKeys.EXPIRY, RowKeys.expiry(entry)));
-        }
-        for (Expiring entry : indexed) {
-            rows.put(RowKeys.row(dataId, generation, RowKeys.EXPIRY, RowKeys.expiry(entry)), NOTHING);
-        }
-    }
-
-    /** Called when the rows are written. */
-    void written(List<Expiring> unindexed, List<Expiring> indexed) {
-        if (!unindexed.isEmpty()) {
+    /** Called for each row of the index that was written or deleted. */
+    void changed(byte[] rowKey, boolean isDeleted) {
+        if (isDeleted) {
             exact = false;
+        } else if (Arrays.compareUnsigned(rowKey, lowerBound) < 0) {
+            lowerBound = rowKey;
         }
-        for (Expiring entry : indexed) {
-            // Before the first search, nothing is known of the other entries, so this one may not be the first.
-            boolean isOnlyEntry = earliest == null && exact;
-            if (isOnlyEntry || earliest != null && ORDER.compare(entry, earliest) < 0) {
-                earliest = entry;
-            }
-        }
-    }
-
-    /** The entries that the index gets for these writes. */
-    static List<Expiring> entriesOf(Map<ByteString, Optional<StoredValue>> writes) {
-        var entries = new ArrayList<Expiring>();
-        writes.forEach((key, value) -> value.map(StoredValue::getExpiresAtMillis)
-                .filter(time -> time != 0)
-                .ifPresent(time -> entries.add(new Expiring(time, key))));
-        return entries;
     }
 }

@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.TextFormat;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KvReader.Expiring;
+import io.aitta.kv.RowLayout;
+import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.StoredValue;
@@ -147,19 +147,19 @@ public final class OfflineStore {
         }
         var replicas = new ArrayList<Replica>();
         for (Counts found : dataIds.values()) {
-            if (found.fields != found.kinds[RowKeys.FIELD]) {
+            if (found.fields != found.kinds[RowLayout.FIELD]) {
                 problem(
                         found.partition,
                         "the fields of hashes",
-                        "there are " + found.kinds[RowKeys.FIELD] + ", and the hashes should have " + found.fields);
+                        "there are " + found.kinds[RowLayout.FIELD] + ", and the hashes should have " + found.fields);
             }
             replicas.add(new Replica(
                     found.partition,
                     found.applyState,
-                    found.kinds[RowKeys.VALUE],
-                    found.kinds[RowKeys.FIELD],
-                    found.kinds[RowKeys.SESSION],
-                    found.kinds[RowKeys.EXPIRY],
+                    found.kinds[RowLayout.VALUE],
+                    found.kinds[RowLayout.FIELD],
+                    found.kinds[RowLayout.SESSION],
+                    found.kinds[RowLayout.EXPIRY],
                     found.kinds[RowKeys.CHANGES],
                     found.bytes));
         }
@@ -254,20 +254,20 @@ public final class OfflineStore {
                 key, RowKeys.GENERATION_PREFIX_BYTES + 1, key.length - RowKeys.GENERATION_PREFIX_BYTES - 1);
         String where =
                 switch (kind) {
-                    case RowKeys.VALUE -> "the value of key " + quoted(rest);
-                    case RowKeys.FIELD -> "the field " + quoted(rest);
-                    case RowKeys.SESSION -> "the session of client " + quoted(rest);
-                    case RowKeys.EXPIRY -> "an entry of the expiry index";
+                    case RowLayout.VALUE -> "the value of key " + quoted(rest);
+                    case RowLayout.FIELD -> "the field " + quoted(rest);
+                    case RowLayout.SESSION -> "the session row " + quoted(rest);
+                    case RowLayout.EXPIRY -> "an entry of the expiry index";
                     case RowKeys.CHANGES -> "the changes of an entry";
                     default -> name(key);
                 };
         try {
             switch (kind) {
-                case RowKeys.VALUE -> value(replica, dataId, where, rest, StoredValue.parseFrom(row));
-                case RowKeys.FIELD -> StoredField.parseFrom(row);
-                case RowKeys.SESSION -> StoredSession.parseFrom(row);
-                case RowKeys.EXPIRY -> RowKeys.expiryIn(rest);
-                case RowKeys.CHANGES -> changes(replica, rest, StoredChanges.parseFrom(row));
+                case RowLayout.VALUE -> value(replica, dataId, where, rest, StoredValue.parseFrom(row));
+                case RowLayout.FIELD -> StoredField.parseFrom(row);
+                case RowLayout.SESSION -> StoredSession.parseFrom(row);
+                case RowLayout.EXPIRY -> RowKeys.leadingLong(rest);
+                case RowKeys.CHANGES -> changes(replica, rest, row);
                 default -> {
                     problem(replica.partition, where, "there is no kind " + kind + " of rows");
                     return;
@@ -291,9 +291,9 @@ public final class OfflineStore {
                             + " writes were applied");
         }
         if (replica.applyState != null && value.getExpiresAtMillis() != 0) {
-            var entry = new Expiring(value.getExpiresAtMillis(), key);
-            var indexed =
-                    RowKeys.row(dataId, replica.applyState.getGeneration(), RowKeys.EXPIRY, RowKeys.expiry(entry));
+            var indexed = RowKeys.join(
+                    RowKeys.generationStart(dataId, replica.applyState.getGeneration()),
+                    new ExpiryEntry(value.getExpiresAtMillis(), key).rowKey());
             if (db.get(reading, indexed) == null) {
                 problem(
                         replica.partition,
@@ -303,10 +303,11 @@ public final class OfflineStore {
         }
     }
 
-    private void changes(Counts replica, ByteString index, StoredChanges changes) {
-        String where = "the changes of entry " + RowKeys.changesIn(index);
-        version(replica, where, changes.getRecordVersion());
-        if (replica.applyState != null && RowKeys.changesIn(index) > replica.applyState.getAppliedIndex()) {
+    private void changes(Counts replica, ByteString index, byte[] row) {
+        ChangeRows.decode(row);
+        String where = "the changes of entry " + RowKeys.leadingLong(index);
+
+        if (replica.applyState != null && RowKeys.leadingLong(index) > replica.applyState.getAppliedIndex()) {
             problem(
                     replica.partition,
                     where,

@@ -2,11 +2,12 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.RowReader;
 import io.aitta.kv.Value;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.raft.Membership;
 import java.util.List;
@@ -23,15 +24,20 @@ public interface ReplicaStore {
     ApplyStateRecord applyState();
 
     /**
-     * Applies a data entry: all of its operations in order, in one write batch with the apply state.
+     * A live view of the rows, for the primary's evaluation. Only for the thread that applies, and only until a snapshot
+     * is installed.
+     */
+    RowReader rows();
+
+    /**
+     * Applies a data entry: writes its rows and the apply state in one batch, and reads nothing.
      *
      * @param index the log index of the entry, which must be the next after the apply state's
-     * @param term the entry's term
-     * @param batch a serialized {@code aitta.record.v1.Batch}
-     * @return for each operation a serialized {@code aitta.record.v1.Outcome}
+     * @param entry a serialized {@code aitta.record.v1.Effects}
      * @throws IllegalStateException if {@code index} is not the next one
+     * @throws IllegalArgumentException if the entry does not decode
      */
-    List<byte[]> apply(long index, long term, byte[] batch);
+    void apply(long index, long term, byte[] entry);
 
     /**
      * Advances the apply state past an entry that holds no data. {@code membership} is the group's as of this entry.

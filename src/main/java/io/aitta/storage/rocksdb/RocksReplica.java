@@ -1,28 +1,28 @@
 package io.aitta.storage.rocksdb;
 
-import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Evaluator;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.FieldReads;
 import io.aitta.kv.HashFields;
 import io.aitta.kv.KeySpan;
-import io.aitta.kv.KvReader;
-import io.aitta.kv.SessionTable;
+import io.aitta.kv.RowBatch;
+import io.aitta.kv.RowLayout;
+import io.aitta.kv.RowReader;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
-import io.aitta.proto.record.v1.StoredSession;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.raft.Membership;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.StampedLock;
+import java.util.function.BiPredicate;
 import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
@@ -46,8 +46,6 @@ final class RocksReplica implements ReplicaStore {
     private final StampedLock rows = new StampedLock();
     private volatile ApplyStateRecord applyState;
     private volatile boolean dropped;
-    /** Null until it is needed, and whenever it may differ from the disk. Used by the applying thread only. */
-    private SessionTable sessions;
 
     private volatile Snapshot staging;
 
@@ -57,45 +55,6 @@ final class RocksReplica implements ReplicaStore {
     /** Guarded by {@link #applyLock}. */
     private final ChangeRetention kept = new ChangeRetention();
 
-    /** Used by the applying thread only. */
-    private final FieldRows fields;
-
-    /** Reads what an entry needs when it is applied. Used by the applying thread only. */
-    private final KvReader reader = new KvReader() {
-        @Override
-        public boolean mayHoldHashes() {
-            return engine.guard().inside("look for hashes", () -> fields.mayExist(applyState.getGeneration()));
-        }
-
-        @Override
-        public HashFields fields(ByteString key) {
-            return fields.of(applyState.getGeneration(), key);
-        }
-
-        @Override
-        public List<Optional<StoredValue>> read(List<ByteString> keys) {
-            var rowKeys = new ArrayList<byte[]>(keys.size());
-            keys.forEach(key -> rowKeys.add(RowKeys.row(dataId, applyState.getGeneration(), RowKeys.VALUE, key)));
-            return engine.guard().inside("read what a write depends on", () -> {
-                var values = new ArrayList<Optional<StoredValue>>(keys.size());
-                engine.get(rowKeys).forEach(row -> values.add(decode(row)));
-                return values;
-            });
-        }
-
-        @Override
-        public List<Expiring> expired(long nowMillis, int limit) {
-            return engine.guard().inside("read what has expired", () -> {
-                if (!expiry.mayBeDue(nowMillis)) {
-                    return List.of();
-                }
-                try (var snapshot = rowSnapshot()) {
-                    return expiry.due(snapshot, nowMillis, limit);
-                }
-            });
-        }
-    };
-
     /** Removes the rows that an unfinished snapshot has left. The caller must be inside the {@link CloseGuard}. */
     RocksReplica(PartitionId partition, int dataId, Engine engine, Set<RowSnapshot> openSnapshots)
             throws RocksDBException {
@@ -103,7 +62,7 @@ final class RocksReplica implements ReplicaStore {
         this.dataId = dataId;
         this.engine = engine;
         this.openSnapshots = openSnapshots;
-        this.fields = new FieldRows(engine, dataId);
+
         var row = engine.get(RowKeys.applyState(dataId));
         applyState = row == null ? NOTHING_APPLIED : Rows.parse(ApplyStateRecord.parser(), row);
         if (applyState.getRecordVersion() != Rows.RECORD_VERSION) {
@@ -134,75 +93,62 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public List<byte[]> apply(long index, long term, byte[] batch) {
-        return withApplyLock("apply an entry", () -> {
-            var next = nextApplyState(index, term);
-            var table = sessions();
-            // Until the write has succeeded, the table is ahead of the disk.
-            sessions = null;
-            var effects =
-                    Evaluator.apply(batch, applyState.getTimestampMillis(), applyState.getRevision(), table, reader);
-            next.setTimestampMillis(effects.timestampMillis())
-                    .setRevision(effects.revision())
-                    .setSessionFloorMillis(table.floorMillis());
-            write(effects, table, next.build());
-            sessions = table;
-            return effects.outcomes();
+    public RowReader rows() {
+        return new GenerationReader(
+                engine, engine.newest(), RowKeys.generationStart(dataId, applyState.getGeneration())) {
+            @Override
+            public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+                byte[] first = expiry.skipTombstones(from);
+                return Arrays.compareUnsigned(first, to) < 0 && super.visit(first, to, visitor);
+            }
+        };
+    }
+
+    @Override
+    public void apply(long index, long term, byte[] entry) {
+        var effects = EffectsCodec.decode(entry);
+        var rows = RowLayout.rowsOf(effects);
+        withApplyLock("apply an entry", () -> {
+            var next = nextApplyState(index, term)
+                    .setTimestampMillis(effects.getTimestampMillis())
+                    .setRevision(effects.getRevision())
+                    .setSessionFloorMillis(effects.getSessionFloorMillis())
+                    .build();
+            boolean isForWatchers = effects.getChangesCount() > 0;
+            try (var batch = new WriteBatch()) {
+                batch.put(RowKeys.applyState(dataId), next.toByteArray());
+                add(rows, batch);
+                if (isForWatchers) {
+                    batch.put(changesKey(next.getGeneration(), index), entry);
+                }
+                engine.write(batch);
+            }
+            kept.added(index, isForWatchers ? entry.length : 0);
+            rows.rows()
+                    .subMap(RowLayout.start(RowLayout.EXPIRY), RowLayout.end(RowLayout.EXPIRY))
+                    .forEach((key, row) -> expiry.changed(key, row == RowBatch.TOMBSTONE));
+            applyState = next;
+            return null;
         });
     }
 
-    private void write(Evaluator.Effects effects, SessionTable table, ApplyStateRecord next) throws RocksDBException {
-        int generation = next.getGeneration();
-        var indexed = ExpiryIndex.entriesOf(effects.writes());
-        try (var rows = new WriteBatch()) {
-            for (KeySpan span : effects.removals()) {
-                if (!span.isEmpty()) {
-                    // This writes one range tombstone, however much is removed. Reads check every tombstone until it is
-                    // compacted, so use this for a few large spans, not for many small ones.
-                    rows.deleteRange(
-                            RowKeys.row(dataId, generation, RowKeys.VALUE, span.from()),
-                            RowKeys.valuesEnd(dataId, generation, span));
-                    fields.removeRange(rows, generation, span);
-                }
-            }
-            fields.write(rows, generation, effects.fields());
-            ExpiryIndex.write(rows, dataId, generation, effects.unindexed(), indexed);
-            for (var write : effects.writes().entrySet()) {
-                var key = RowKeys.row(dataId, generation, RowKeys.VALUE, write.getKey());
-                put(rows, key, write.getValue().map(StoredValue::toByteArray));
-            }
-            for (var change : table.takeChanges().entrySet()) {
-                var key = RowKeys.row(dataId, generation, RowKeys.SESSION, change.getKey());
-                put(rows, key, change.getValue().map(StoredSession::toByteArray));
-            }
-            int changesBytes = writeChanges(rows, effects, next);
-            rows.put(RowKeys.applyState(dataId), next.toByteArray());
-            engine.write(rows);
-            kept.added(next.getAppliedIndex(), changesBytes);
+    private void add(RowBatch rows, WriteBatch batch) throws RocksDBException {
+        byte[] prefix = RowKeys.generationStart(dataId, applyState.getGeneration());
+        for (var range : rows.deletedRanges().entrySet()) {
+            batch.deleteRange(RowKeys.join(prefix, range.getKey()), RowKeys.join(prefix, range.getValue()));
         }
-        expiry.written(effects.unindexed(), indexed);
-        applyState = next;
-    }
-
-    private int writeChanges(WriteBatch rows, Evaluator.Effects effects, ApplyStateRecord next) throws RocksDBException {
-        if (effects.changes().isEmpty()) {
-            return 0;
+        for (var row : rows.rows().entrySet()) {
+            byte[] key = RowKeys.join(prefix, row.getKey());
+            if (row.getValue() == RowBatch.TOMBSTONE) {
+                batch.delete(key);
+            } else {
+                batch.put(key, row.getValue());
+            }
         }
-        var row = ChangeRows.encode(effects.timestampMillis(), effects.changes());
-        rows.put(changesKey(next.getGeneration(), next.getAppliedIndex()), row);
-        return row.length;
     }
 
     private byte[] changesKey(int generation, long index) {
         return RowKeys.row(dataId, generation, RowKeys.CHANGES, RowKeys.changes(index));
-    }
-
-    private static void put(WriteBatch rows, byte[] key, Optional<byte[]> row) throws RocksDBException {
-        if (row.isPresent()) {
-            rows.put(key, row.get());
-        } else {
-            rows.delete(key);
-        }
     }
 
     @Override
@@ -240,21 +186,6 @@ final class RocksReplica implements ReplicaStore {
         return applyState.toBuilder().setAppliedIndex(index).setAppliedTerm(term);
     }
 
-    private SessionTable sessions() throws RocksDBException {
-        if (sessions == null) {
-            var stored = new HashMap<ByteString, StoredSession>();
-            try (var snapshot = rowSnapshot()) {
-                for (snapshot.seek(RowKeys.SESSION, ByteString.EMPTY);
-                        snapshot.isAt(RowKeys.SESSION);
-                        snapshot.next()) {
-                    stored.put(snapshot.row(), Rows.parse(StoredSession.parser(), snapshot.value()));
-                }
-            }
-            sessions = new SessionTable(stored, applyState.getSessionFloorMillis());
-        }
-        return sessions;
-    }
-
     private static Optional<StoredValue> decode(byte[] rowOrNull) {
         return Optional.ofNullable(rowOrNull).map(row -> Rows.parse(StoredValue.parser(), row));
     }
@@ -267,7 +198,7 @@ final class RocksReplica implements ReplicaStore {
             }
             int generation = applyState.getGeneration();
             var rowKeys = new ArrayList<byte[]>(gets.size());
-            gets.forEach(get -> rowKeys.add(RowKeys.row(dataId, generation, RowKeys.VALUE, get.getKey())));
+            gets.forEach(get -> rowKeys.add(RowKeys.row(dataId, generation, RowLayout.VALUE, get.getKey())));
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             var rows = new ArrayList<>(engine.get(rowKeys));
             for (int i = 0; i < rows.size(); i++) {
@@ -290,13 +221,13 @@ final class RocksReplica implements ReplicaStore {
         int generation = applyState.getGeneration();
         var snapshot = engine.db().getSnapshot();
         try (var options = new ReadOptions().setSnapshot(snapshot)) {
+            var reader = new GenerationReader(engine, options, RowKeys.generationStart(dataId, generation));
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             for (GetOperation get : gets) {
                 var key = get.getKey();
-                var row = engine.get(options, RowKeys.row(dataId, generation, RowKeys.VALUE, key));
-                outcomes.add(current(row, nowMillis)
-                        .map(value -> FieldReads.outcome(
-                                get, value, new StoredFields(engine, options, dataId, generation, key)))
+
+                outcomes.add(current(reader.get(RowLayout.value(key)), nowMillis)
+                        .map(value -> FieldReads.outcome(get, value, new HashFields(reader, key)))
                         .orElse(GetOutcome.getDefaultInstance()));
             }
             return outcomes;
@@ -505,8 +436,7 @@ final class RocksReplica implements ReplicaStore {
                     RowKeys.generationEnd(dataId, applyState.getGeneration()));
             engine.write(changes);
             applyState = next;
-            sessions = null;
-            fields.forget();
+
             staging = null;
             kept.forget();
             expiry.forget();

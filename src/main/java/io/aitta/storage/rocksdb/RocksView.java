@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.RowLayout;
 import io.aitta.kv.Value;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
@@ -59,7 +60,7 @@ final class RocksView implements ReplicaStore.View {
             long readBytes = 0;
             int passedOver = 0;
             ByteString last = null;
-            for (snapshot.seek(RowKeys.VALUE, rest.from()); snapshot.isAt(RowKeys.VALUE); snapshot.next()) {
+            for (snapshot.seek(RowLayout.VALUE, rest.from()); snapshot.isAt(RowLayout.VALUE); snapshot.next()) {
                 var key = snapshot.row();
                 if (!rest.contains(key)) {
                     break;
@@ -92,14 +93,14 @@ final class RocksView implements ReplicaStore.View {
             ByteString last = null;
             snapshot.seek(
                     after == null
-                            ? new byte[] {RowKeys.FIELD}
+                            ? new byte[] {RowLayout.FIELD}
                             : RowKeys.after(after).toByteArray());
-            for (; snapshot.isAt(RowKeys.FIELD) || snapshot.isAt(RowKeys.VALUE); snapshot.next()) {
+            for (; snapshot.isAt(RowLayout.FIELD) || snapshot.isAt(RowLayout.VALUE); snapshot.next()) {
                 if (rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes) {
                     return new ReplicaStore.Page(rows, last);
                 }
                 last = snapshot.typedRow();
-                var row = snapshot.isAt(RowKeys.FIELD)
+                var row = snapshot.isAt(RowLayout.FIELD)
                         ? field()
                         : new ReplicaStore.Row(snapshot.row(), value(snapshot.value(), false));
                 rows.add(row);
@@ -131,7 +132,7 @@ final class RocksView implements ReplicaStore.View {
     @Override
     public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
         return guard.inside("read a snapshot", () -> {
-            snapshot.seek(afterRow == null ? FIRST_ROW : RowKeys.after(afterRow));
+            snapshot.seek(afterRow == null ? FIRST_ROW : RowLayout.after(afterRow));
             var chunk = new ArrayList<SnapshotRow>();
             long bytes = 0;
             while (snapshot.isAtRow()) {

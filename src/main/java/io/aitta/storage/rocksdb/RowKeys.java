@@ -2,12 +2,10 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
-import io.aitta.kv.KvReader.Expiring;
+import io.aitta.kv.RowLayout;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 
 /**
  * The keys of RocksDB's one key space. Each partition has a number, its <em>data id</em>, and all of its rows begin
@@ -17,21 +15,15 @@ import java.util.Arrays;
  *   0 1                                  the next free data id
  *   0 2 name of a partition              its data id
  *   id 0                                 the replica's apply state
- *   id 1 generation 1 client id          a session
- *   id 1 generation 2 key name           a field of the key's hash, as FieldKey says
- *   id 1 generation 3 key                a value, or that there is a hash
- *   id 1 generation 4 time key           empty: the key was written with this expiry time
- *   id 1 generation 5 index              what the log entry changed
+ *   id 1 generation row key              a row of the partition, as RowLayout says
+ *   id 1 generation 5 index              the Effects of a log entry, for watchers
  * </pre>
- * Times are in milliseconds. Times and indexes have eight bytes, data ids and generations four, all big-endian; the
+ * Indexes have eight bytes, data ids and generations four, all big-endian; the
  * other numbers have one byte. Everything before a key has a fixed length, so no key can be in the range of another.
  * Data ids count from 1 and are never used again.
  */
 final class RowKeys {
-    static final byte SESSION = 1;
-    static final byte FIELD = 2;
-    static final byte VALUE = 3;
-    static final byte EXPIRY = 4;
+
     static final byte CHANGES = 5;
 
     /** The length of the prefix before the type of a row: data id, one byte, generation. */
@@ -92,33 +84,7 @@ final class RowKeys {
 
     /** The row key at which the values of a span end (excluded). */
     static byte[] valuesEnd(int dataId, int generation, KeySpan span) {
-        return span.to().isEmpty()
-                ? row(dataId, generation, EXPIRY, ByteString.EMPTY)
-                : row(dataId, generation, VALUE, span.to());
-    }
-
-    /** The row key at which the fields of the keys of a span begin. */
-    static byte[] fieldsStart(int dataId, int generation, KeySpan span) {
-        return row(dataId, generation, FIELD, FieldKey.boundOf(span.from()));
-    }
-
-    /** The row key at which the fields of the keys of a span end (excluded). */
-    static byte[] fieldsEnd(int dataId, int generation, KeySpan span) {
-        return span.to().isEmpty()
-                ? row(dataId, generation, VALUE, ByteString.EMPTY)
-                : row(dataId, generation, FIELD, FieldKey.boundOf(span.to()));
-    }
-
-    /** The part of a row key of the expiry index that follows the type. */
-    static ByteString expiry(Expiring entry) {
-        var bytes = new byte[Long.BYTES + entry.key().size()];
-        ByteBuffer.wrap(bytes).putLong(entry.expiresAtMillis());
-        entry.key().copyTo(bytes, Long.BYTES);
-        return UnsafeByteOperations.unsafeWrap(bytes);
-    }
-
-    static Expiring expiryIn(ByteString row) {
-        return new Expiring(toLong(row), row.substring(Long.BYTES));
+        return join(generationStart(dataId, generation), RowLayout.valuesEnd(span));
     }
 
     /** The part of a row key of the changes that follows the type. */
@@ -127,11 +93,8 @@ final class RowKeys {
                 ByteBuffer.allocate(Long.BYTES).putLong(index).array());
     }
 
-    static long changesIn(ByteString row) {
-        return toLong(row);
-    }
-
-    private static long toLong(ByteString row) {
+    /** The log index or the time with which the rest of a row key begins. */
+    static long leadingLong(ByteString row) {
         if (row.size() < Long.BYTES) {
             throw StoreException.corrupt("a row that should begin with a number of eight bytes is shorter");
         }
@@ -141,10 +104,6 @@ final class RowKeys {
     /** The first key after this one: it has a zero byte more. */
     static ByteString after(ByteString key) {
         return key.concat(ByteString.copyFrom(new byte[1]));
-    }
-
-    static byte[] after(byte[] key) {
-        return Arrays.copyOf(key, key.length + 1);
     }
 
     static byte[] join(byte[] first, byte[] second) {

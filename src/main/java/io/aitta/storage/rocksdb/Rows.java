@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Parser;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.SnapshotRows;
 import java.util.List;
@@ -66,9 +67,10 @@ final class Rows {
         int least = key.isEmpty()
                 ? Integer.MAX_VALUE
                 : switch (key.byteAt(0)) {
-                    case RowKeys.SESSION, RowKeys.VALUE -> 2;
-                    case RowKeys.FIELD -> 1 + 1 + 2;
-                    case RowKeys.EXPIRY -> 1 + Long.BYTES + 1;
+                    case RowLayout.SESSION -> 2 + Integer.BYTES;
+                    case RowLayout.VALUE -> 2;
+                    case RowLayout.FIELD -> 1 + 1 + 2;
+                    case RowLayout.EXPIRY -> 1 + Long.BYTES + 1;
                     case RowKeys.CHANGES -> 1 + Long.BYTES;
                     default -> Integer.MAX_VALUE;
                 };

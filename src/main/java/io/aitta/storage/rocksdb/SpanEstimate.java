@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.StoredValue;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -40,11 +41,11 @@ final class SpanEstimate {
             throws RocksDBException {
         long keys = 0;
         long bytes = 0;
-        int beforeKey = RowKeys.row(dataId, 0, RowKeys.VALUE, ByteString.EMPTY).length + ROW_OVERHEAD;
+        int beforeKey = RowKeys.row(dataId, 0, RowLayout.VALUE, ByteString.EMPTY).length + ROW_OVERHEAD;
         long rowBytes = 0;
         int looked = 0;
         var bounds = new ArrayList<ByteString>();
-        for (snapshot.seek(RowKeys.VALUE, span.from()); snapshot.isAt(RowKeys.VALUE); snapshot.next()) {
+        for (snapshot.seek(RowLayout.VALUE, span.from()); snapshot.isAt(RowLayout.VALUE); snapshot.next()) {
             var key = snapshot.row();
             if (!span.contains(key)) {
                 break;
@@ -80,11 +81,11 @@ final class SpanEstimate {
         int seen = bounds.size() - 1;
         var end = RowKeys.valuesEnd(dataId, generation, span);
         var rows = new ArrayList<byte[]>();
-        bounds.forEach(key -> rows.add(RowKeys.row(dataId, generation, RowKeys.VALUE, key)));
+        bounds.forEach(key -> rows.add(RowKeys.row(dataId, generation, RowLayout.VALUE, key)));
         snapshot.seekBefore(end);
-        if (snapshot.isAt(RowKeys.VALUE)) {
+        if (snapshot.isAt(RowLayout.VALUE)) {
             between(bounds.get(seen), snapshot.row())
-                    .forEach(key -> rows.add(RowKeys.row(dataId, generation, RowKeys.VALUE, key)));
+                    .forEach(key -> rows.add(RowKeys.row(dataId, generation, RowLayout.VALUE, key)));
         }
         rows.add(end);
         double rowBytesInFiles = rowBytes * engine.filesToRows();

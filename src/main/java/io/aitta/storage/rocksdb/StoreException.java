@@ -1,7 +1,9 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.RowReader;
+
 /** The disk under the store failed, or data that was read from it is corrupt. */
-public final class StoreException extends RuntimeException {
+public final class StoreException extends RowReader.Failure {
     private static final long serialVersionUID = 1L;
 
     public StoreException(String message, Throwable cause) {
@@ -9,7 +11,7 @@ public final class StoreException extends RuntimeException {
     }
 
     public StoreException(String message) {
-        super(message);
+        super(message, null);
     }
 
     static StoreException corrupt(String evidence) {

@@ -20,7 +20,7 @@ CREATE TABLE IF NOT EXISTS aitta_event (
     adapter_manifest VARCHAR(255) NOT NULL,
     ser_id INT NOT NULL,
     ser_manifest VARCHAR(255) NOT NULL,
-    payload VARBINARY(1000000) NOT NULL
+    payload VARBINARY(2000000) NOT NULL
 );
 
 CREATE TABLE IF NOT EXISTS aitta_snapshot (
@@ -28,5 +28,5 @@ CREATE TABLE IF NOT EXISTS aitta_snapshot (
     written_at BIGINT NOT NULL,
     ser_id INT NOT NULL,
     ser_manifest VARCHAR(255) NOT NULL,
-    payload VARBINARY(1000000) NOT NULL
+    payload VARBINARY(2000000) NOT NULL
 );

@@ -315,7 +315,7 @@ class CommandsTest {
     @Test
     void whatFitsIntoNoLogEntryIsRejected() {
         client.call("SET", "k", "v");
-        String large = "x".repeat(SizeLimits.BATCH + 1);
+        String large = "x".repeat(SizeLimits.OPERATION + 1);
         int before = open.partitions.writes.size();
         for (var command : List.of(
                 List.of("SET", "k", "v", "IFEQ", large),

@@ -7,7 +7,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.cli.Shell;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.node.config.DataDirectory;
 import io.aitta.raft.BinlogEvent;
@@ -18,6 +17,7 @@ import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.OfflineJournal;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -53,10 +53,15 @@ class InspectCommandTest {
         try (var store = RocksStore.open(dir.resolve("store"), 8 << 20, 4 << 20)) {
             store.replica(P).skip(1, 1, Membership.ofVoters(N1));
             for (int i = 2; i <= 5; i++) {
-                var batch = Batches.encode(
-                        i,
-                        List.of(Operations.set(
-                                ByteString.copyFromUtf8("key " + i), ByteString.copyFromUtf8("value"), 60_000, null)));
+                var batch = Entries.evaluate(
+                                store.replica(P),
+                                i,
+                                List.of(Operations.set(
+                                        ByteString.copyFromUtf8("key " + i),
+                                        ByteString.copyFromUtf8("value"),
+                                        60_000,
+                                        null)))
+                        .entry();
                 events.add(appended(i, new Command.Data(batch)));
                 store.replica(P).apply(i, 1, batch);
             }

@@ -63,7 +63,7 @@ class MetaHistoryTest {
             }
             topology = written(topology, created);
         }
-        assertThat(access.largestWrite()).isLessThanOrEqualTo(SizeLimits.BATCH);
+        assertThat(access.largestWrite()).isLessThanOrEqualTo(SizeLimits.OPERATION);
         assertThat(meta.load().toCompletableFuture().join()).isEqualTo(new MetaStore.Loaded.Found(topology));
     }
 

@@ -306,7 +306,7 @@ class TopologyCodecTest {
             var all = topology.partitions().stream().map(PartitionInfo::id).toList();
             var decision = (Decision.Accepted) TopologyState.decide(topology, new TopologyCommand.ReportRecovered(all));
             assertThat(EpochCodec.encode(new EpochChange(new Epoch(10), 0, "id", decision.events())))
-                    .hasSizeLessThan(SizeLimits.BATCH - 1_000);
+                    .hasSizeLessThan(SizeLimits.OPERATION - 1_000);
             topology = TopologyState.evolve(topology, decision.events());
             epochs++;
         }
@@ -398,7 +398,8 @@ class TopologyCodecTest {
                 List.of(
                         node("n1", 1)
                                 .withOverrides(NodeOverrides.NONE.withWeight(0).withZone("y")),
-                        node("n2", 7).withOverrides(NodeOverrides.NONE.declaredLost().drained(Optional.of(N1)))),
+                        node("n2", 7)
+                                .withOverrides(NodeOverrides.NONE.declaredLost().drained(Optional.of(N1)))),
                 Map.of(table.withLearners("y", 2).withLearners("x", 1).withBalanceDue(true), partitions),
                 new Moves(4, List.of(moveToN2()), List.of(new FinishedMove(done, Outcome.FAILED, "why", 50)), true),
                 List.of(new RemovedNode(new NodeId("n0"), "i-n0", new Epoch(8))));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -15,6 +14,7 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -200,8 +200,7 @@ class ExpirySweeperTest {
 
     private byte[] apply(LocalReplica replica, byte[] operation) {
         var store = replica.store();
-        return store.apply(store.applyState().getAppliedIndex() + 1, 1, Batches.encode(clock.get(), List.of(operation)))
-                .get(0);
+        return Entries.apply(store, clock.get(), List.of(operation)).get(0);
     }
 
     /** All stored keys, expired or not. */

@@ -2,10 +2,11 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.RowReader;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -112,7 +113,12 @@ public final class FakeReplicaStore implements ReplicaStore {
     }
 
     @Override
-    public List<byte[]> apply(long index, long term, byte[] batch) {
+    public RowReader rows() {
+        throw new UnsupportedOperationException("rows");
+    }
+
+    @Override
+    public void apply(long index, long term, byte[] entry) {
         throw new UnsupportedOperationException();
     }
 

@@ -2,9 +2,10 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.RowReader;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -66,7 +67,12 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public List<byte[]> apply(long index, long term, byte[] batch) {
+    public RowReader rows() {
+        throw new UnsupportedOperationException("rows");
+    }
+
+    @Override
+    public void apply(long index, long term, byte[] entry) {
         throw new UnsupportedOperationException("apply");
     }
 

@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.node.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
@@ -34,8 +35,14 @@ class InFlightWritesTest {
 
     @Test
     void eachNodeThatAskedGetsOneMessageForAnEntry() {
-        accept(5, T1, write(here, 1, 0, 2, false), write(there, 1, 0, 1, false), write(here, 2, 3, 1, false));
-        inFlight.applied(at(5), T1, outcomes("a", "b", "c", "d"));
+        accept(
+                5,
+                T1,
+                outcomes("a", "b", "c", "d"),
+                write(here, 1, 0, 2, false),
+                write(there, 1, 0, 1, false),
+                write(here, 2, 3, 1, false));
+        inFlight.applied(at(5), T1);
 
         expectWritten(here, 5, "1/0=a 1/1=b 2/3=d");
         expectWritten(there, 5, "1/0=c");
@@ -43,18 +50,18 @@ class InFlightWritesTest {
 
     @Test
     void fastWritesAreAcknowledgedOnAppendAndNotAgainOnCommit() {
-        accept(5, T1, write(here, 1, 0, 2, true), write(here, 2, 0, 1, false));
+        accept(5, T1, outcomes("a", "b", "c"), write(here, 1, 0, 2, true), write(here, 2, 0, 1, false));
         here.expectMessage(new Replica.Settled(new WriteReply.Ordered(5), List.of(new Replica.Range(1, 0, 2))));
-        inFlight.applied(at(5), T1, outcomes("a", "b", "c"));
+        inFlight.applied(at(5), T1);
         expectWritten(here, 5, "2/0=c");
         here.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void outcomesTooLargeForOneMessageAreDividedInOrder() {
-        accept(5, T1, write(here, 1, 0, 2, false), write(here, 2, 0, 1, false));
         var large = "x".repeat(600);
-        inFlight.applied(at(5), T1, outcomes("a", large, large));
+        accept(5, T1, outcomes("a", large, large), write(here, 1, 0, 2, false), write(here, 2, 0, 1, false));
+        inFlight.applied(at(5), T1);
         expectWritten(here, 5, "1/0=a 1/1=" + large);
         expectWritten(here, 5, "2/0=" + large);
     }
@@ -64,12 +71,12 @@ class InFlightWritesTest {
         accept(5, T1, write(here, 1, 0, 1, false));
         accept(6, T1, write(here, 1, 1, 1, false), write(here, 9, 0, 1, true));
         expectSettled(WriteReply.Ordered.class, new Replica.Range(9, 0, 1));
-        inFlight.applied(at(5), T2, List.of());
+        inFlight.applied(at(5), T2);
         for (int operation = 0; operation < 2; operation++) {
             var rejected = expectSettled(Rejection.class, new Replica.Range(1, operation, 1));
             assertThat(rejected.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
         }
-        inFlight.applied(at(6), T2, List.of());
+        inFlight.applied(at(6), T2);
         here.expectNoMessage(Duration.ZERO);
     }
 
@@ -77,10 +84,10 @@ class InFlightWritesTest {
     void writesTruncatedByOurOwnEntryHaveAnUnknownOutcome() {
         accept(5, T1, write(here, 1, 0, 1, false));
         accept(6, T1, write(here, 1, 1, 1, false));
-        accept(5, T2, write(here, 2, 0, 1, false));
+        accept(5, T2, outcomes("c"), write(here, 2, 0, 1, false));
         expectSettled(WriteReply.Unknown.class, new Replica.Range(1, 0, 1));
         expectSettled(WriteReply.Unknown.class, new Replica.Range(1, 1, 1));
-        inFlight.applied(at(5), T2, outcomes("c"));
+        inFlight.applied(at(5), T2);
         expectWritten(here, 5, "2/0=c");
     }
 
@@ -89,15 +96,31 @@ class InFlightWritesTest {
         accept(5, T1, write(here, 1, 0, 1, true));
         expectSettled(WriteReply.Ordered.class, new Replica.Range(1, 0, 1));
         accept(6, T1, write(here, 2, 0, 1, false));
-        inFlight.propose(List.of(write(here, 3, 0, 1, true)));
+        inFlight.propose(
+                new Proposer.Proposal(new byte[0], List.of(write(here, 3, 0, 1, true)), outcomes("a"), List.of()));
         inFlight.respondAllUnknown("failed");
         expectSettled(WriteReply.Unknown.class, new Replica.Range(3, 0, 1));
         expectSettled(WriteReply.Unknown.class, new Replica.Range(2, 0, 1));
         here.expectNoMessage(Duration.ZERO);
     }
 
+    @Test
+    void aFastWriteThatWasRejectedGetsItsOutcomeOnCommit() {
+        var rejection = Outcome.newBuilder();
+        rejection.getRejectedBuilder().setMessage("no");
+        accept(5, T1, List.of(rejection.build().toByteArray()), write(here, 1, 0, 1, true));
+
+        inFlight.applied(at(5), T1);
+
+        here.expectMessageClass(Replica.Written.class);
+    }
+
     private void accept(long index, Term term, Replica.Write... writes) {
-        inFlight.propose(List.of(writes));
+        accept(index, term, outcomes("a", "b"), writes);
+    }
+
+    private void accept(long index, Term term, List<byte[]> outcomes, Replica.Write... writes) {
+        inFlight.propose(new Proposer.Proposal(new byte[0], List.of(writes), outcomes, List.of()));
         inFlight.accepted(at(index), term);
     }
 

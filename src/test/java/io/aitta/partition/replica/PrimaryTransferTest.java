@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -75,8 +74,8 @@ class PrimaryTransferTest {
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();
         // The log is busy, so both messages wait in this order. The role moves when the second write is acknowledged.
         // A client's write would wait until the first one is committed.
-        var second = Batches.encode(replica.nowMillis(), List.of(set("second")));
-        replica.log.tell(new ReplicaLog.Propose(second, List.of()));
+        var second = Requests.write(1, 0, false, 20_000, replica.actor().unsafeUpcast(), 0, List.of(set("second")));
+        replica.log.tell(new ReplicaLog.Propose(List.of(second)));
         replica.decide(new Input.TransferPrimary(Optional.empty()));
         proceed.release();
         assertThat(applying.tryAcquire(10, TimeUnit.SECONDS)).isTrue();

@@ -141,7 +141,7 @@ class ReplicaLimitsTest extends LiveGroup {
     @ValueSource(booleans = {false, true})
     void aFastWriteThatNeedsTheOldValueIsNotAcknowledgedAndThenRejected(boolean delete) {
         int valueBytes = 256 << 10;
-        int keys = SizeLimits.ENTRY_READS / valueBytes + 6;
+        int keys = SizeLimits.ENTRY_WORK / valueBytes + 6;
         start(Statuses.N1);
         var node = nodes.get(0);
         var operations = new ArrayList<byte[]>();

@@ -32,6 +32,7 @@ import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreStatistics;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -166,8 +167,20 @@ class ReplicaTest {
         write(2, false);
         write(1, false);
         log.expectNoMessage(Duration.ofMillis(50));
-        front.tell(Replica.Signal.BATCH_APPENDED);
+        front.tell(new Replica.Appended(List.of()));
         assertThat(proposed()).containsExactly("2/0", "2/1", "3/0");
+    }
+
+    @Test
+    void writesThatDidNotFitIntoTheEntryGoFirstInTheNextBatch() {
+        becomes(Statuses.primary(N1, 1));
+        write(3, false);
+        var batch = propose().writes();
+        write(1, false);
+
+        front.tell(new Replica.Appended(List.of(batch.get(0).part(1, 3))));
+
+        assertThat(proposed()).containsExactly("1/1", "1/2", "2/0");
     }
 
     @Test
@@ -180,7 +193,7 @@ class ReplicaTest {
 
         becomes(Statuses.primary(N1, 1));
         assertThat(proposed()).containsExactly("1/0", "1/1", "1/2", "1/3");
-        front.tell(Replica.Signal.BATCH_APPENDED);
+        front.tell(new Replica.Appended(List.of()));
         assertThat(proposed()).containsExactly("1/4", "1/5", "2/0", "2/1");
     }
 
@@ -204,9 +217,10 @@ class ReplicaTest {
     void writesDisplacedByAnotherPrimaryAreRejected() {
         becomes(Statuses.primary(N1, 1));
         write(2, false);
-        inFlight.propose(propose().writes());
+        inFlight.propose(
+                new Proposer.Proposal(new byte[0], propose().writes(), Collections.nCopies(2, new byte[1]), List.of()));
         inFlight.accepted(new LogIndex(2), new Term(1));
-        inFlight.applied(new LogIndex(2), new Term(2), List.of());
+        inFlight.applied(new LogIndex(2), new Term(2));
         var rejected = rejectionOf(new Replica.Range(1, 0, 2));
         assertThat(rejected.reason()).isEqualTo(ErrorReason.NO_PRIMARY);
     }
@@ -227,7 +241,7 @@ class ReplicaTest {
         assertThat(proposed()).containsExactly("1/0", "1/2");
 
         replicas.disks().heard(N3, DiskSpace.ENOUGH);
-        front.tell(Replica.Signal.BATCH_APPENDED);
+        front.tell(new Replica.Appended(List.of()));
         front.tell(Requests.write(2, 0, false, 30_000, requester.getRef(), 0, operations));
         assertThat(proposed()).containsExactly("2/0", "2/1", "2/2");
     }
@@ -322,7 +336,7 @@ class ReplicaTest {
         });
         becomes(Statuses.secondaryOf(N2, 1));
         write(1, false);
-        front.tell(Replica.Signal.BATCH_APPENDED);
+        front.tell(new Replica.Appended(List.of()));
         forwarded.expectMessageClass(Replica.Write.class);
         assertThat(List.copyOf(replicas.primaryTransfers())).isEmpty();
     }
@@ -485,7 +499,7 @@ class ReplicaTest {
         local.throttle.look(OptionalLong.of(1_000), System.nanoTime());
         write(1, false);
         assertThat(proposed()).containsExactly("1/0");
-        front.tell(Replica.Signal.BATCH_APPENDED);
+        front.tell(new Replica.Appended(List.of()));
         becomes(with(Membership.ofVoters(N1, N2, N3, learner)));
         assertThat(local.slowedFor()).isEmpty();
     }

@@ -10,7 +10,19 @@ enum ShellBug {
     /** Disks acknowledge writes before they are durable. */
     DISKS_LIE(Kind.POWER_CUT),
     /** Some responses of replicas are lost, though no link is cut. */
-    RESPONSES_LOST(null);
+    RESPONSES_LOST(null),
+
+    /** A response that wrote nothing is sent before the entries that it read from are committed. */
+    RESPONDS_BEFORE_COMMIT(Kind.ISOLATION),
+
+    /** A failed condition is reported from the applied state, without proof that this replica is still primary. */
+    FAILS_CONDITION_WITHOUT_LEASE(Kind.SUSPENSION),
+
+    /** A primary keeps its pending effects after stepping down. */
+    KEEPS_PENDING_EFFECTS(Kind.TRANSFER),
+
+    /** A new primary evaluates before it has applied its log. */
+    EVALUATES_TOO_EARLY(Kind.KILL);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;

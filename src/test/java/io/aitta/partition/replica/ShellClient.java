@@ -11,6 +11,7 @@ import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
@@ -28,12 +29,16 @@ final class ShellClient {
     private static final long MILLI = 1_000_000;
     private static final long DEADLINE = TimeUnit.SECONDS.toNanos(1);
     /** The maximum size of a value: a whole batch except for the key and the operation. */
-    private static final int MAX_BYTES = SizeLimits.BATCH - 100;
+    private static final int MAX_BYTES = SizeLimits.OPERATION - 100;
+
+    private static final Condition NEVER_HOLDS =
+            Condition.newBuilder().setVersion(Long.MAX_VALUE).build();
 
     private final String name;
     private final ShellNode node;
     private final ShellWorld world;
     private final Set<Integer> waiting = new TreeSet<>();
+
     private ShellNode.Process asked;
     private int lastValue;
     private boolean mustSucceed;
@@ -134,6 +139,10 @@ final class ShellClient {
                 key = key.concat(ByteString.copyFromUtf8("-number"));
                 calls.add(begin(new Operation.Increment(key.toStringUtf8(), 1)));
                 operations.add(Operations.increment(key, 1, 0, null));
+            } else if (world.random.nextInt(2) == 0) {
+                // A condition that always fails writes nothing, and reports the value: it must be a strong read.
+                calls.add(begin(new Operation.Get(key.toStringUtf8())));
+                operations.add(Operations.set(key, ByteString.EMPTY, 0, NEVER_HOLDS, true, null));
             } else {
                 String value = name + "-" + ++lastValue;
                 calls.add(begin(Operation.set(key.toStringUtf8(), value)));
@@ -162,9 +171,17 @@ final class ShellClient {
         }
     }
 
-    private static Response toResponse(WriteReply.Done done) {
+    private Response toResponse(WriteReply.Done done) {
         try {
             var outcome = Outcome.parseFrom(done.outcome());
+            var set = outcome.getSet();
+            if (set.getNotApplied()) {
+                return set.hasPrevious()
+                        ? Response.value(nameOf(set.getPrevious().getValue().toByteArray()))
+                        : Response.absent();
+            }
+            world.acknowledged(
+                    outcome.hasSet() ? set.getVersion() : outcome.getIncrement().getVersion());
             return switch (outcome.getKindCase()) {
                 case SET -> Response.NOTHING;
                 case INCREMENT ->

@@ -190,7 +190,13 @@ final class ShellNode {
                     (partition, term) -> {},
                     world.random::nextLong,
                     ReplicaMetrics.none());
-            front = spawn(Replica.create(ShellWorld.PARTITION, replicaContext, ref -> {}), "replica");
+            Replica.LogFactory logs = (partition, context, local, inFlight) -> ReplicaLog.create(
+                    partition,
+                    context,
+                    local,
+                    inFlight,
+                    new FaultyProposer(local, context.limits().batchBytes(), world.planted));
+            front = spawn(Replica.create(ShellWorld.PARTITION, replicaContext, ref -> {}, logs), "replica");
             Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS, 4 << 20);
             replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
             spawn(watch(front), "watch");

@@ -60,6 +60,8 @@ class ShellSimulationTest {
             try {
                 run(seed, planted);
             } catch (AssertionError found) {
+                System.out.println(planted + " was found with "
+                        + found.getMessage().lines().findFirst().orElseThrow());
                 return;
             }
         }

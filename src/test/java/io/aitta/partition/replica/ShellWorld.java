@@ -9,6 +9,7 @@ import io.aitta.storage.rocksdb.ContentDigest;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,6 +50,7 @@ final class ShellWorld implements AutoCloseable {
     private final Map<Link, Long> lastArrival = new HashMap<>();
     private final Map<Link, Long> silentSince = new HashMap<>();
     private final Consumer<String> trace;
+    private final Set<Long> versions = new HashSet<>();
     private AssertionError failure;
     private boolean isQuiet;
     private long tasks;
@@ -220,6 +222,13 @@ final class ShellWorld implements AutoCloseable {
     }
 
     // ---- what must be true ------------------------------------------------------------------------------------------
+
+    /** Checks that no two acknowledged writes have the same version. */
+    void acknowledged(long version) {
+        if (!versions.add(version)) {
+            failed("two writes got the version " + version);
+        }
+    }
 
     private void checkReplicasAreEqual() {
         var contents = nodes.values().stream().collect(Collectors.toMap(node -> node.id, this::contentOf));

@@ -6,11 +6,11 @@ import com.google.protobuf.ByteString;
 import io.aitta.LoopDisk;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.storage.rocksdb.DiskMonitor;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -73,14 +73,10 @@ class SnapshotFetcherTest {
             for (int i = 1; i <= 700; i++) {
                 byte[] value = new byte[100_000];
                 random.nextBytes(value);
-                from.replica(P)
-                        .apply(
-                                i,
-                                1,
-                                Batches.encode(
-                                        1,
-                                        List.of(Operations.set(
-                                                ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null))));
+                Entries.apply(
+                        from.replica(P),
+                        1,
+                        List.of(Operations.set(ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null)));
             }
             var limits = new SnapshotLimits(1, 16 << 20);
             limits.limitBy(watch::hasSpaceForSnapshot);

@@ -5,11 +5,11 @@ import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.SnapshotServer.Chunk;
 import io.aitta.partition.replica.SnapshotServer.NotNow;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
@@ -52,7 +52,7 @@ class SnapshotServerTest {
             byte[] value = new byte[100_000];
             random.nextBytes(value);
             var set = Operations.set(ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(value), null);
-            rows.apply(i, 1, Batches.encode(1, List.of(set)));
+            Entries.apply(rows, 1, List.of(set));
         }
         server = KIT.spawn(SnapshotServer.create(replicas, new SnapshotLimits(1, 0)));
     }
@@ -71,7 +71,7 @@ class SnapshotServerTest {
     @Test
     void aRetryOfTheFirstChunkIsServedFromTheSameSnapshot() {
         var first = (Chunk) ask(1, null);
-        rows.apply(7, 1, Batches.encode(1, List.of(Operations.deleteRange(KeySpan.ALL, null))));
+        Entries.apply(rows, 1, List.of(Operations.deleteRange(KeySpan.ALL, null)));
         var again = (Chunk) ask(1, null);
         assertThat(again.applyState()).isEqualTo(first.applyState());
         assertThat(again.rows().rows()).isEqualTo(first.rows().rows());
@@ -80,13 +80,11 @@ class SnapshotServerTest {
     @Test
     void theSizeOfASnapshotIsKnownWithoutReadingIt() {
         for (int i = 7; i <= 200; i++) {
-            rows.apply(
-                    i,
+            Entries.apply(
+                    rows,
                     1,
-                    Batches.encode(
-                            1,
-                            List.of(Operations.set(
-                                    ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(new byte[100_000]), null))));
+                    List.of(Operations.set(
+                            ByteString.copyFromUtf8("k" + i), ByteString.copyFrom(new byte[100_000]), null)));
         }
         store.flush();
         long before = store.statistics().cacheMisses();

@@ -54,7 +54,7 @@ class WriteQueueTest {
 
     @Test
     void aBatchEndsAtItsBytesButHoldsOneOperationHoweverLarge() {
-        var queue = new WriteQueue(limits(100, 1_000, 10, 35));
+        var queue = new WriteQueue(limits(100, 1_000, 10, 25));
         queue.offer(write(1, 3, 10), WHOLE_HEAP);
         queue.offer(write(2, 1, 90), WHOLE_HEAP);
         assertThat(counts(queue.takeBatch(10, NOW, late -> {}))).containsExactly(2);

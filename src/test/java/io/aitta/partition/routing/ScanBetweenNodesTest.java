@@ -9,7 +9,6 @@ import com.google.protobuf.ByteString;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.node.health.HealthMonitor;
@@ -26,6 +25,7 @@ import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.replica.UnaskedPartitions;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -223,7 +223,7 @@ class ScanBetweenNodesTest {
     }
 
     private static void apply(byte[]... operations) {
-        rows.apply(rows.applyState().getAppliedIndex() + 1, 1, Batches.encode(1, List.of(operations)));
+        Entries.apply(rows, 1, List.of(operations));
     }
 
     private static ByteString utf8(String text) {

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.node.config.CborMessage;
@@ -26,6 +25,7 @@ import io.aitta.partition.replica.UnaskedPartitions;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.lang.reflect.Proxy;
@@ -345,7 +345,7 @@ class ScanRouterTest {
     }
 
     private void apply(byte[] operation) {
-        rows.apply(rows.applyState().getAppliedIndex() + 1, 1, Batches.encode(1, List.of(operation)));
+        Entries.apply(rows, 1, List.of(operation));
     }
 
     private static <T> T join(CompletionStage<T> stage) {

@@ -177,7 +177,8 @@ class PeerConnectionsTest {
             port = deaf.getLocalPort();
             one.sees(one.member(), memberAt(N2, 2, port));
             var large = message(
-                    1, List.of(new Entry(new LogIndex(1), new Term(1), new Command.Data(new byte[SizeLimits.BATCH]))));
+                    1,
+                    List.of(new Entry(new LogIndex(1), new Term(1), new Command.Data(new byte[SizeLimits.OPERATION]))));
             long begun = System.nanoTime();
             for (int i = 0; i < 1_000; i++) {
                 one.send(large);

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.FakeStore;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SetOperation;
+import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
@@ -68,7 +68,7 @@ class StoredChangesTest {
         for (int i = 0; i <= random.nextInt(4); i++) {
             operations.add(operation().build().toByteArray());
         }
-        replica.apply(replica.applyState().getAppliedIndex() + 1, 1, Batches.encode(1, operations));
+        Entries.apply(replica, 1, operations);
         here.notifyProgress();
     }
 

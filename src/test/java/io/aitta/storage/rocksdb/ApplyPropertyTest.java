@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Change;
@@ -44,7 +43,7 @@ import net.jqwik.api.lifecycle.AfterTry;
 import net.jqwik.api.lifecycle.BeforeTry;
 
 /**
- * Any sequence of batches gives the same outcomes and rows on three replicas: one that applies them all, one that
+ * Any of three replicas could be the primary. Each sequence of batches gives the same outcomes and rows on one that applies them all, one that
  * installed a snapshot midway, and one that lost unflushed data and replays. The results are also those of a simple
  * model.
  */
@@ -58,9 +57,8 @@ class ApplyPropertyTest {
     private static final List<ByteString> KEYS = List.of(utf8("a"), utf8("b"), utf8("c"), utf8("d"));
 
     record Entry(long timestampMillis, List<Operation> operations) {
-        byte[] bytes() {
-            return Batches.encode(
-                    timestampMillis, operations.stream().map(Operation::bytes).toList());
+        List<byte[]> bytes() {
+            return operations.stream().map(Operation::bytes).toList();
         }
     }
 
@@ -227,7 +225,11 @@ class ApplyPropertyTest {
 
     private static List<Outcome> applyNext(ReplicaStore replica, List<Entry> entries) {
         int index = (int) replica.applyState().getAppliedIndex();
-        return replica.apply(index + 1, 1, entries.get(index).bytes()).stream()
+        return Entries.apply(
+                        replica,
+                        entries.get(index).timestampMillis(),
+                        entries.get(index).bytes())
+                .stream()
                 .map(Writes::parse)
                 .toList();
     }

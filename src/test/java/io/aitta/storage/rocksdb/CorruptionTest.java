@@ -28,6 +28,9 @@ class CorruptionTest {
     private final CompletableFuture<String> reported = new CompletableFuture<>();
     private RocksStore store;
 
+    /** Evaluated while the store was intact. Applying it reads nothing. */
+    private byte[] nextEntry;
+
     @BeforeEach
     void corruptAnOpenStore() throws IOException {
         corruption.whenFound(reported::complete);
@@ -35,6 +38,8 @@ class CorruptionTest {
         for (int i = 0; i < 100; i++) {
             Writes.apply(store.replica(PARTITION), Writes.set("key " + i, BitRot.value(i)));
         }
+        nextEntry = Entries.evaluate(store.replica(PARTITION), 1, List.of(Writes.set("key 50", "new")))
+                .entry();
         store.flush();
         BitRot.strike(directory);
     }
@@ -67,7 +72,7 @@ class CorruptionTest {
     void byACompactionAfterWhichARestartIsNotAskedFor() {
         try (var watch = new DiskMonitor(store, List.of(directory), 0, 0, space -> {})) {
             // Files that do not overlap would be moved to the last level without being read.
-            Writes.apply(store.replica(PARTITION), Writes.set("key 50", "new"));
+            store.replica(PARTITION).apply(101, 1, nextEntry);
             store.compact();
             // The failed compaction fails the next write.
             assertThatThrownBy(() -> {

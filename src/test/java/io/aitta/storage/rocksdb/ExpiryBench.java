@@ -2,7 +2,6 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import java.nio.file.Path;
@@ -72,9 +71,8 @@ final class ExpiryBench {
     }
 
     private long apply(long atMillis, List<byte[]> operations) {
-        var batch = Batches.encode(atMillis, operations);
         long begin = System.nanoTime();
-        replica.apply(replica.applyState().getAppliedIndex() + 1, 1, batch);
+        Entries.apply(replica, atMillis, operations);
         return System.nanoTime() - begin;
     }
 

@@ -6,7 +6,6 @@ import static io.aitta.storage.rocksdb.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Outcome;
@@ -154,9 +153,7 @@ class ExpiryTest {
     }
 
     private List<Outcome> apply(long atMillis, byte[]... operations) {
-        return replica
-                .apply(replica.applyState().getAppliedIndex() + 1, 1, Batches.encode(atMillis, List.of(operations)))
-                .stream()
+        return Entries.apply(replica, atMillis, List.of(operations)).stream()
                 .map(Writes::parse)
                 .toList();
     }

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.FieldPage;
@@ -137,15 +136,12 @@ class HashesTest {
                 .setKey(utf8("h"))
                 .addFields(field("f", "1"))
                 .setTimeToLiveMillis(10);
-        replica.apply(
-                1,
-                1,
-                Batches.encode(
-                        1000, List.of(Operations.encode(Operation.newBuilder().setHashSet(set), null))));
+        Entries.apply(
+                replica, 1000, List.of(Operations.encode(Operation.newBuilder().setHashSet(set), null)));
         assertThat(replica.get(Writes.gets("h"), 1009).get(0).hasValue()).isTrue();
         assertThat(replica.get(Writes.gets("h"), 1010).get(0).hasValue()).isFalse();
         assertThat(fields()).containsOnlyKeys("h");
-        replica.apply(2, 1, Batches.encode(1010, List.of(Operations.removeExpired(10))));
+        Entries.apply(replica, 1010, List.of(Operations.removeExpired(10)));
         assertThat(fields()).isEmpty();
     }
 

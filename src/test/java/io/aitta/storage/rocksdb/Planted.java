@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
@@ -12,7 +13,7 @@ public final class Planted {
 
     /** Gives the key another value. Nothing else may be applied meanwhile. */
     public static void value(ReplicaStore replica, String key, String other) {
-        var typed = ByteString.copyFrom(new byte[] {RowKeys.VALUE}).concat(ByteString.copyFromUtf8(key));
+        var typed = ByteString.copyFrom(new byte[] {RowLayout.VALUE}).concat(ByteString.copyFromUtf8(key));
         var rows = new ArrayList<SnapshotRow>();
         try (var snapshot = replica.view()) {
             for (SnapshotRow row : Rows.rowsIn(snapshot.next(null, Integer.MAX_VALUE))) {

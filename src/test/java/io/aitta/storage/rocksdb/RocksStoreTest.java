@@ -15,9 +15,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.raft.Membership;
 import java.io.IOException;
@@ -128,7 +128,10 @@ class RocksStoreTest {
             var replica = store.replica(P);
             replica.skip(1, 1, Membership.ofVoters(new NodeId("n1")));
             for (long wrong : new long[] {0, 1, 3}) {
-                assertThatThrownBy(() -> replica.apply(wrong, 1, Batches.encode(1, List.of())))
+                assertThatThrownBy(() -> replica.apply(
+                                wrong,
+                                1,
+                                Entries.evaluate(replica, 1, List.of()).entry()))
                         .isInstanceOf(IllegalStateException.class)
                         .hasMessageContaining("t@1/0 has applied its log up to 1");
             }
@@ -168,7 +171,7 @@ class RocksStoreTest {
         try (var store = open(directory)) {
             var replica = store.replica(P);
             var key = ByteString.copyFromUtf8("k");
-            replica.apply(1, 1, Batches.encode(1000, List.of(Operations.set(key, key, 10, null))));
+            Entries.apply(replica, 1000, List.of(Operations.set(key, key, 10, null)));
             assertThat(replica.get(gets("k"), 1009).get(0).hasValue()).isTrue();
             assertThat(replica.get(gets("k"), 1010)).containsExactly(GetOutcome.getDefaultInstance());
         }
@@ -226,13 +229,10 @@ class RocksStoreTest {
     }
 
     @Test
-    void aBatchOfANewerReleaseIsNotSkipped() {
+    void anEntryOfANewerReleaseIsNotSkipped() {
         try (var store = open(directory)) {
             var replica = store.replica(P);
-            var newer = io.aitta.proto.record.v1.Batch.newBuilder()
-                    .setRecordVersion(1000)
-                    .build()
-                    .toByteArray();
+            var newer = Effects.newBuilder().setRecordVersion(1000).build().toByteArray();
             assertThatThrownBy(() -> replica.apply(1, 1, newer)).hasMessageContaining("record version 1000");
             assertThat(replica.applyState().getAppliedIndex()).isZero();
             apply(replica, set("k", "1", stamp("client", 1)));

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.Operation;
@@ -32,20 +31,19 @@ class RowBytesTest {
         try (var store = open(directory)) {
             write(store.replica(new PartitionId("tab", 3, 4)));
         }
+        String session =
+                "08e807" + "1001" + "1a0f" + "0802" + "1001" + "1d" + "0be85958" + "2204" + "0a020802" + "20ac02";
         assertThat(rowsOnDisk())
                 .containsExactly(
-                        // format 2, next data id 2, tab@3/4 has data id 1
-                        Map.entry("0000000000", "00000002"),
+                        // format 3, next data id 2, tab@3/4 has data id 1
+                        Map.entry("0000000000", "00000003"),
                         Map.entry("0000000001", "00000002"),
                         Map.entry("0000000002" + "74616240332f34", "00000001"),
                         // apply state: version 1, index 2, term 5, voter n1, time 1000, revision 3
                         Map.entry("0000000100", "0801" + "1002" + "1805" + "22040a026e31" + "30e807" + "3803"),
-                        // session of client c: used at 1000, acknowledged below 1, begun at 300;
+                        // session of client c, slot 0: used at 1000, acknowledged below 1, begun at 300;
                         // outcome of sequence 2, item 1, with the checksum of its key, is version 2
-                        Map.entry(
-                                "0000000101" + "00000000" + "01" + "63",
-                                "08e807" + "1001" + "1a0f" + "0802" + "1001" + "1d" + "0be85958" + "2204" + "0a020802"
-                                        + "20ac02"),
+                        Map.entry("0000000101" + "00000000" + "01" + "63" + "00000000", session),
                         // field "f" of "h" is "v"
                         Map.entry("0000000101" + "00000000" + "02" + "68" + "0000" + "66", "0a0176"),
                         // "h" has one field, version 3; "j" is "w", version 2; "k" is "v", version 1, expires at 1060
@@ -54,29 +52,30 @@ class RowBytesTest {
                         Map.entry("0000000101" + "00000000" + "03" + "6b", "0a0176" + "1001" + "18a408"),
                         // "k" expires at 1060
                         Map.entry("0000000101" + "00000000" + "04" + "0000000000000424" + "6b", ""),
-                        // entry 2, version 1, at 1000: "k" set to "v", version 1, expires at 1060; "j" to "w", version
-                        // 2; field "f" of "h" to "v", version 3
+                        // entry 2, version 5, at 1000: "k" set to "v", version 1, expires at 1060; "j" to "w", version
+                        // 2; field "f" of "h" to "v", version 3; the session's row; revision 3
                         Map.entry(
                                 "0000000101" + "00000000" + "05" + "0000000000000002",
-                                "0801" + "10e807" + "1a0d" + "0801" + "12016b" + "1a0176" + "2001" + "28a408" + "1a0a"
-                                        + "0801" + "12016a" + "1a0177" + "2002" + "1a0f" + "0806" + "120168" + "2003"
-                                        + "3a06" + "0a0166" + "120176"));
+                                "0805" + "10e807" + "1a0d" + "0801" + "12016b" + "1a0176" + "2001" + "28a408" + "1a0a"
+                                        + "0801" + "12016a" + "1a0177" + "2002" + "1a11" + "0806" + "120168" + "2003"
+                                        + "3a06" + "0a0166" + "120176" + "4001" + "221e" + "0a0163" + "2219" + session
+                                        + "2803"));
     }
 
     @Test
     void theBytesOfAChunkNeverChange() {
         try (var store = open(directory)) {
             var replica = store.replica(new PartitionId("tab", 3, 4));
-            replica.apply(1, 1, Batches.encode(1000, List.of(Operations.set(utf8("j"), utf8("w"), null))));
+            Entries.apply(replica, 1000, List.of(Operations.set(utf8("j"), utf8("w"), null)));
             try (var snapshot = replica.view()) {
                 var chunk = snapshot.next(null, 1000);
                 // version 1; two rows: value "j", "w" at version 1; changes of entry 1
                 assertThat(HexFormat.of().formatHex(chunk.rows()))
-                        .isEqualTo("0801" + "120b" + "0a02036a" + "1205" + "0a01771001" + "121e" + "0a09"
-                                + "050000000000000001" + "1211" + "0801" + "10e807" + "1a0a" + "0801" + "12016a"
-                                + "1a0177" + "2001");
+                        .isEqualTo("0801" + "120b" + "0a02036a" + "1205" + "0a01771001" + "1220" + "0a09"
+                                + "050000000000000001" + "1213" + "0805" + "10e807" + "1a0a" + "0801" + "12016a"
+                                + "1a0177" + "2001" + "2801");
                 assertThat(HexFormat.of().formatHex(chunk.lastRow())).isEqualTo("050000000000000001");
-                assertThat(Integer.toHexString(chunk.checksum())).isEqualTo("8c43517f");
+                assertThat(Integer.toHexString(chunk.checksum())).isEqualTo("9d0e5663");
             }
         }
     }
@@ -94,15 +93,11 @@ class RowBytesTest {
                 .setStartedMillis(300)
                 .setItem(1)
                 .build();
-        replica.apply(
-                2,
-                5,
-                Batches.encode(
-                        1000,
-                        List.of(
-                                Operations.set(utf8("k"), utf8("v"), 60, null),
-                                Operations.set(utf8("j"), utf8("w"), session),
-                                Operations.encode(hash, null))));
+        var operations = List.of(
+                Operations.set(utf8("k"), utf8("v"), 60, null),
+                Operations.set(utf8("j"), utf8("w"), session),
+                Operations.encode(hash, null));
+        replica.apply(2, 5, Entries.evaluate(replica, 1000, operations).entry());
     }
 
     private Map<String, String> rowsOnDisk() throws RocksDBException {

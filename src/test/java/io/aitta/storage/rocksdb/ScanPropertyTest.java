@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Value;
@@ -66,10 +65,7 @@ class ScanPropertyTest {
         var model = new TreeMap<ByteString, Cell>(ByteString.unsignedLexicographicalComparator());
         for (Cell cell : cells) {
             long index = replica.applyState().getAppliedIndex() + 1;
-            replica.apply(
-                    index,
-                    1,
-                    Batches.encode(NOW, List.of(Operations.set(cell.key, cell.value, cell.timeToLive, null))));
+            Entries.apply(replica, NOW, List.of(Operations.set(cell.key, cell.value, cell.timeToLive, null)));
             model.put(cell.key, cell);
         }
         model.values()

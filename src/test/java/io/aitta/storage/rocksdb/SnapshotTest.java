@@ -115,8 +115,10 @@ class SnapshotTest {
         apply(from, set("large", new byte[100_000]));
         try (var snapshot = from.view()) {
             var tiny = chunks(snapshot, 1);
-            assertThat(tiny).hasSize(3 + 51 + 51).allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk))
-                    .hasSize(1));
+            assertThat(tiny)
+                    .as("session rows, values and changes")
+                    .hasSize(50 + 51 + 51)
+                    .allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk)).hasSize(1));
             assertThat(chunks(snapshot, 1 << 20)).hasSize(1);
         }
     }

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import java.nio.file.Path;
@@ -105,16 +104,10 @@ class ViewTest {
 
     @Test
     void whatIsExpiredOrNotWantedIsPassedOverAndKeysComeAloneIfAsked() {
-        replica.apply(
-                1,
-                1,
-                Batches.encode(
-                        1000,
-                        List.of(
-                                set("a", "1"),
-                                Operations.set(utf8("b"), utf8("2"), 10, null),
-                                set("c", "3"),
-                                set("d", "4"))));
+        Entries.apply(
+                replica,
+                1000,
+                List.of(set("a", "1"), Operations.set(utf8("b"), utf8("2"), 10, null), set("c", "3"), set("d", "4")));
         try (var view = replica.view()) {
             assertThat(keys(view.scan(KeySpan.ALL, null, ALL_KEYS, 9, 1000, false, 1009)))
                     .containsExactly("a", "b", "c", "d");
@@ -173,12 +166,10 @@ class ViewTest {
 
     @Test
     void fewKeysAreCountedExactly() {
-        replica.apply(
-                1,
-                1,
-                Batches.encode(
-                        1000,
-                        List.of(set("a", "1"), Operations.set(utf8("b"), utf8("22"), 10, null), set("c", "333"))));
+        Entries.apply(
+                replica,
+                1000,
+                List.of(set("a", "1"), Operations.set(utf8("b"), utf8("22"), 10, null), set("c", "333")));
         assertThat(replica.estimate(KeySpan.ALL, 1009)).isEqualTo(new ReplicaStore.Estimate(3, 9, true));
         assertThat(replica.estimate(KeySpan.ALL, 1010)).isEqualTo(new ReplicaStore.Estimate(2, 6, true));
         assertThat(replica.estimate(span("b", "c"), 1)).isEqualTo(new ReplicaStore.Estimate(1, 3, true));

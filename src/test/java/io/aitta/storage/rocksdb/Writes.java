@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.kv.Batches;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Value;
 import io.aitta.proto.record.v1.GetOperation;
@@ -34,8 +33,7 @@ final class Writes {
     /** Applies as the next entry, in term 1, at time 1. */
     static List<Outcome> apply(ReplicaStore replica, byte[]... operations) {
         var outcomes = new ArrayList<Outcome>();
-        var batch = Batches.encode(1, List.of(operations));
-        for (byte[] outcome : replica.apply(replica.applyState().getAppliedIndex() + 1, 1, batch)) {
+        for (byte[] outcome : Entries.apply(replica, 1, List.of(operations))) {
             outcomes.add(parse(outcome));
         }
         return outcomes;

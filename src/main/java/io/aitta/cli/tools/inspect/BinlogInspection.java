@@ -1,10 +1,9 @@
 package io.aitta.cli.tools.inspect;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.Batches;
-import io.aitta.proto.record.v1.Batch;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;
@@ -204,16 +203,16 @@ final class BinlogInspection {
             }
             before = entry.index();
             if (entry.command() instanceof Command.Data data) {
-                batch(entry, data);
+                effects(entry, data);
             }
         }
     }
 
     /** @throws JournalFormatException if the data of the entry cannot be decoded */
-    static Batch batch(Entry entry, Command.Data data) {
+    static Effects effects(Entry entry, Command.Data data) {
         try {
-            return Batches.decode(data.batch());
-        } catch (InvalidProtocolBufferException | IllegalStateException e) {
+            return EffectsCodec.decode(data.batch());
+        } catch (IllegalArgumentException e) {
             throw new JournalFormatException("entry " + entry.index() + ": " + e.getMessage());
         }
     }

@@ -4,12 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.AppendOperation;
-import io.aitta.proto.record.v1.Batch;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.ExpireOperation;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.HashField;
@@ -18,21 +16,17 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
-import java.util.Collections;
 import java.util.HexFormat;
-import java.util.List;
-import net.jqwik.api.ForAll;
-import net.jqwik.api.Property;
-import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class BatchesTest {
+/** Pins the bytes of log entries, and of the operations that nodes send to a primary. */
+class RecordBytesTest {
     private static final ByteString KEY = ByteString.copyFromUtf8("k");
 
     @Test
-    void theBytesOfABatchNeverChange() {
+    void theBytesOfAnEntryNeverChange() {
         var stamp = SessionStamp.newBuilder()
                 .setClientId(ByteString.copyFromUtf8("c"))
                 .setSequence(7)
@@ -40,16 +34,18 @@ class BatchesTest {
                 .setStartedMillis(300)
                 .setItem(2)
                 .build();
-        var batch = Batches.encode(
-                1000,
-                List.of(
-                        Operations.set(KEY, ByteString.copyFromUtf8("v"), 60_000, stamp),
-                        Operations.delete(KEY, null)));
-        assertThat(HexFormat.of().formatHex(batch))
-                .isEqualTo("0804" + "10e807"
-                        + "1a1a" + "0a0a" + "0a016b" + "120176" + "18e0d403" + "7a0c" + "0a0163" + "1007" + "1805"
-                        + "20ac02" + "2802"
-                        + "1a05" + "1203" + "0a016b");
+        var set = Operations.set(KEY, ByteString.copyFromUtf8("v"), 60_000, stamp);
+        var state = new MemoryState();
+        state.apply(1000, set, Operations.delete(KEY, null), Operations.marker(KEY));
+
+        assertThat(hex(set))
+                .isEqualTo("0a0a" + "0a016b" + "120176" + "18e0d403" + "7a0c" + "0a0163" + "1007" + "1805" + "20ac02"
+                        + "2802");
+        String changes = "1a0e" + "0801" + "12016b" + "1a0176" + "2001" + "28c8dc03" + "1a0b" + "0802" + "12016b"
+                + "2002" + "48c8dc03";
+        String outcome = "1a0f" + "0807" + "1002" + "1d086b32aa" + "2204" + "0a020801";
+        String session = "221e" + "0a0163" + "2219" + "08e807" + "1005" + outcome + "20ac02";
+        assertThat(hex(state.entries.get(0))).isEqualTo("0805" + "10e807" + changes + session + "2802" + "3a016b");
     }
 
     @Test
@@ -148,55 +144,13 @@ class BatchesTest {
         return HexFormat.of().formatHex(bytes);
     }
 
-    @Property
-    void whatIsEncodedIsDecodedAndFitsTheOverheadPromised(
-            @ForAll long timestamp, @ForAll @Size(max = 20) List<byte[]> operations)
-            throws InvalidProtocolBufferException {
-        var bytes = Batches.encode(timestamp, operations);
-        int own = operations.stream().mapToInt(operation -> operation.length).sum();
-        assertThat(bytes.length).isLessThanOrEqualTo(own + Batches.overheadBytes(operations.size()));
-
-        var batch = Batches.decode(bytes);
-        assertThat(batch.getTimestampMillis()).isEqualTo(timestamp);
-        assertThat(batch.getOperationsList().stream().map(ByteString::toByteArray))
-                .containsExactlyElementsOf(operations);
-        assertThat(Batch.parseFrom(bytes)).isEqualTo(batch);
-    }
-
     @ParameterizedTest
-    @ValueSource(ints = {Batches.RECORD_VERSION - 1, Batches.RECORD_VERSION + 1})
-    void aBatchOfAnotherVersionStopsTheNode(int version) {
-        var batch = Batch.newBuilder().setRecordVersion(version).build().toByteArray();
-        assertThatThrownBy(() -> Batches.decode(batch))
-                .isInstanceOf(IllegalStateException.class)
-                .hasMessage("a batch of record version " + version + "; this release reads version 4");
-    }
+    @ValueSource(ints = {0, EffectsCodec.RECORD_VERSION - 1, EffectsCodec.RECORD_VERSION + 1})
+    void anEntryOfAnotherVersionIsNotApplied(int version) {
+        var entry = Effects.newBuilder().setRecordVersion(version).build().toByteArray();
 
-    @Test
-    void aBatchWithoutAVersionIsNoBatch() {
-        assertThatThrownBy(() -> Batches.decode(new byte[0])).isInstanceOf(InvalidProtocolBufferException.class);
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {0, 100, 200_000})
-    void setsThatSurelyFitAreNotRejected(int valueBytes) {
-        var set = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFrom(new byte[valueBytes]), 1, null);
-        var sets = Collections.nCopies(2 * SizeLimits.ENTRY_CHANGES / set.length, set);
-        int sure = Batches.surelyFitting(sets);
-        var outcomes = new MemoryState().applyBatch(Batches.encode(System.currentTimeMillis(), sets));
-        long applied =
-                outcomes.stream().takeWhile(outcome -> !outcome.hasRejected()).count();
-        assertThat(applied).isLessThan(sets.size());
-        assertThat((long) sure).isBetween(applied / 3 + 1, applied);
-    }
-
-    @Test
-    void nothingSurelyFitsAfterAnOperationWhoseChangesAreNotKnown() {
-        var key = ByteString.copyFromUtf8("k");
-        var delete = Operations.delete(key, null);
-        assertThat(Batches.surelyFitting(List.of(delete, Operations.delete(key, null, true, null), delete)))
-                .isEqualTo(2);
-        assertThat(Batches.surelyFitting(List.of(delete, Operations.append(key, key, 0, 10, null), delete)))
-                .isEqualTo(2);
+        assertThatThrownBy(() -> EffectsCodec.decode(entry))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessage("a log entry has record version " + version + "; this release reads version 5");
     }
 }

@@ -1,0 +1,59 @@
+package io.aitta.kv;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
+import java.util.List;
+
+/**
+ * Encodes and decodes the data of a log entry. A replica that ignored a field would diverge from its peers, so every
+ * new kind of change needs a higher {@link #RECORD_VERSION}. A new operation does not.
+ */
+public final class EffectsCodec {
+
+    static final int RECORD_VERSION = 5;
+
+    private EffectsCodec() {}
+
+    public static byte[] encode(Effects.Builder effects) {
+        return effects.setRecordVersion(RECORD_VERSION).build().toByteArray();
+    }
+
+    /**
+     * Decodes without copying: keys and values are views of {@code entry}, which must not be changed any more.
+     *
+     * @throws IllegalArgumentException if the bytes are not an entry, or have another record version
+     */
+    public static Effects decode(byte[] entry) {
+        Effects effects;
+        try {
+            effects = Protos.parse(Effects.parser(), UnsafeByteOperations.unsafeWrap(entry));
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("a log entry does not decode: " + e.getMessage(), e);
+        }
+        if (effects.getRecordVersion() != RECORD_VERSION) {
+            throw new IllegalArgumentException("a log entry has record version "
+                    + Integer.toUnsignedString(effects.getRecordVersion()) + "; this release reads version "
+                    + RECORD_VERSION);
+        }
+        return effects;
+    }
+
+    /** The changes of an entry that watchers see, without what only replicas need. */
+    public static List<Change> forWatchers(Effects effects) {
+        return effects.getChangesList().stream()
+                .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)
+                .map(EffectsCodec::forWatchers)
+                .toList();
+    }
+
+    private static Change forWatchers(Change change) {
+        var visible = change.toBuilder()
+                .clearFieldCount()
+                .clearStaleExpiryMillis()
+                .clearDroppedFields()
+                .clearDropsAllFields();
+        return (change.getKind() == Change.Kind.EXPIRY_CHANGED ? visible.clearValue() : visible).build();
+    }
+}

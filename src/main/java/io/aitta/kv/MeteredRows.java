@@ -1,0 +1,135 @@
+package io.aitta.kv;
+
+import io.aitta.common.SizeLimits;
+import java.util.function.BiPredicate;
+
+/**
+ * The rows that the operations of one log entry read and write, and the one place that limits their work. An operation
+ * that exceeds a limit is aborted with {@link LimitExceeded} at once, whatever it was doing.
+ */
+final class MeteredRows implements RowReader, RowLayout.Writer {
+
+    /** Aborts an operation as a whole: unlike {@link Rejected}, a transaction does not catch it. */
+    static final class LimitExceeded extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        LimitExceeded(String what, long limit) {
+            super("the request would " + what + " more than " + limit + " bytes; split it", null, false, false);
+        }
+    }
+
+    private final RowBatch batch = new RowBatch();
+    private final RowReader view;
+
+    private long readBytes;
+    private long rowBytes;
+    private long logBytes;
+
+    private long readBytesAtSavepoint;
+    private long rowBytesAtSavepoint;
+    private long logBytesAtSavepoint;
+
+    /** @param base the rows before this entry */
+    MeteredRows(RowReader base) {
+        view = batch.over(base);
+    }
+
+    RowBatch batch() {
+        return batch;
+    }
+
+    /** Begins the next operation. */
+    void savepoint() {
+        batch.savepoint();
+        readBytesAtSavepoint = readBytes;
+        rowBytesAtSavepoint = rowBytes;
+        logBytesAtSavepoint = logBytes;
+    }
+
+    /** Undoes the writes of the current operation. Its reads still count, since they took time. */
+    void rollBack() {
+        batch.rollBack();
+        rowBytes = rowBytesAtSavepoint;
+        logBytes = logBytesAtSavepoint;
+    }
+
+    /** The size of the written rows, with their keys. */
+    long rowBytes() {
+        return rowBytes;
+    }
+
+    /** The size of the changes in the log entry. */
+    long logBytes() {
+        return logBytes;
+    }
+
+    /** Whether the entry has used so much time or memory that further operations should wait for the next one. */
+    boolean isExhausted() {
+        return readBytes + rowBytes >= SizeLimits.ENTRY_WORK;
+    }
+
+    /** Whether the current operation is so far from its limits that it can afford optional work. */
+    boolean hasHeadroom() {
+        return readBytes - readBytesAtSavepoint < SizeLimits.OPERATION_READS / 4
+                && logBytes - logBytesAtSavepoint < SizeLimits.OPERATION_CHANGES / 4;
+    }
+
+    void countLogged(int bytes) {
+        logBytes += bytes;
+        if (logBytes - logBytesAtSavepoint > SizeLimits.OPERATION_CHANGES) {
+            throw new LimitExceeded("change", SizeLimits.OPERATION_CHANGES);
+        }
+    }
+
+    private void countRead(byte[] key, byte[] rowOrNull) {
+        readBytes += key.length + (rowOrNull == null ? 0 : rowOrNull.length);
+        if (readBytes - readBytesAtSavepoint > SizeLimits.OPERATION_READS) {
+            throw new LimitExceeded("read", SizeLimits.OPERATION_READS);
+        }
+    }
+
+    private void countWritten(int bytes) {
+        rowBytes += bytes;
+        if (rowBytes - rowBytesAtSavepoint > SizeLimits.OPERATION_ROWS) {
+            throw new LimitExceeded("write rows, each with its key, of", SizeLimits.OPERATION_ROWS);
+        }
+    }
+
+    @Override
+    public byte[] get(byte[] key) {
+        byte[] row = view.get(key);
+        countRead(key, row);
+        return row;
+    }
+
+    @Override
+    public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+        return view.visit(from, to, (key, row) -> {
+            countRead(key, row);
+            return visitor.test(key, row);
+        });
+    }
+
+    @Override
+    public Failure corrupt(String evidence) {
+        return view.corrupt(evidence);
+    }
+
+    @Override
+    public void put(byte[] key, byte[] row) {
+        countWritten(key.length + row.length);
+        batch.put(key, row);
+    }
+
+    @Override
+    public void delete(byte[] key) {
+        countWritten(key.length);
+        batch.delete(key);
+    }
+
+    @Override
+    public void deleteRange(byte[] from, byte[] to) {
+        countWritten(from.length + to.length);
+        batch.deleteRange(from, to);
+    }
+}

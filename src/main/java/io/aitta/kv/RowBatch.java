@@ -1,0 +1,169 @@
+package io.aitta.kv;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.function.BiPredicate;
+
+/**
+ * Row writes that are not in the store yet, sorted and with the last write of each row only. It is both what a replica
+ * writes for a log entry and the overlay through which a primary reads its uncommitted entries, like RocksDB's
+ * {@code WriteBatchWithIndex}. Not thread-safe.
+ */
+public final class RowBatch implements RowLayout.Writer {
+
+    /** Stands for a deleted row in {@link #rows()}. Compare it by identity. */
+    public static final byte[] TOMBSTONE = new byte[0];
+
+    private static final Comparator<byte[]> ORDER = Arrays::compareUnsigned;
+
+    private record Undo(Map<byte[], byte[]> map, byte[] key, byte[] previous) {}
+
+    private final TreeMap<byte[], byte[]> rows = new TreeMap<>(ORDER);
+    private final TreeMap<byte[], byte[]> deletedRanges = new TreeMap<>(ORDER);
+
+    /** The writes since the savepoint; null if there is none. */
+    private List<Undo> undo;
+
+    /** Disjoint ranges, from the key (inclusive) to the value (exclusive). Delete them before writing the rows. */
+    public NavigableMap<byte[], byte[]> deletedRanges() {
+        return Collections.unmodifiableNavigableMap(deletedRanges);
+    }
+
+    /** The new rows, or {@link #TOMBSTONE}, in key order. */
+    public NavigableMap<byte[], byte[]> rows() {
+        return Collections.unmodifiableNavigableMap(rows);
+    }
+
+    @Override
+    public void put(byte[] key, byte[] row) {
+        set(rows, key, row);
+    }
+
+    @Override
+    public void delete(byte[] key) {
+        set(rows, key, TOMBSTONE);
+    }
+
+    @Override
+    public void deleteRange(byte[] from, byte[] to) {
+        List.copyOf(rows.subMap(from, to).keySet()).forEach(key -> set(rows, key, null));
+        var before = deletedRanges.floorEntry(from);
+        byte[] start = before != null && ORDER.compare(before.getValue(), from) >= 0 ? before.getKey() : from;
+        byte[] end = to;
+        for (byte[] merged :
+                List.copyOf(deletedRanges.subMap(start, true, to, true).keySet())) {
+            end = later(end, deletedRanges.get(merged));
+            set(deletedRanges, merged, null);
+        }
+        set(deletedRanges, start, end);
+    }
+
+    private void set(Map<byte[], byte[]> map, byte[] key, byte[] valueOrNull) {
+        byte[] previous = valueOrNull == null ? map.remove(key) : map.put(key, valueOrNull);
+        if (undo != null) {
+            undo.add(new Undo(map, key, previous));
+        }
+    }
+
+    /** Sets the point to which {@link #rollBack} returns. */
+    void savepoint() {
+        undo = new ArrayList<>(2);
+    }
+
+    void rollBack() {
+        var steps = undo;
+        undo = null;
+        for (int i = steps.size() - 1; i >= 0; i--) {
+            set(steps.get(i).map(), steps.get(i).key(), steps.get(i).previous());
+        }
+        savepoint();
+    }
+
+    /** A live view of the rows as they will be once this batch is written over {@code base}. */
+    public RowReader over(RowReader base) {
+        return new RowReader() {
+            @Override
+            public byte[] get(byte[] key) {
+                byte[] row = rows.get(key);
+                if (row != null) {
+                    return row == TOMBSTONE ? null : row;
+                }
+                var range = deletedRanges.floorEntry(key);
+                return range != null && ORDER.compare(key, range.getValue()) < 0 ? null : base.get(key);
+            }
+
+            @Override
+            public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+                var merge = new Merge(rows.subMap(from, to).entrySet().iterator(), visitor);
+                return visitUndeleted(base, from, to, merge::visitWith) || !merge.visitBefore(to);
+            }
+
+            @Override
+            public Failure corrupt(String evidence) {
+                return base.corrupt(evidence);
+            }
+        };
+    }
+
+    /** Seeks past deleted ranges, so that their size does not matter. */
+    private boolean visitUndeleted(RowReader base, byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+        var before = deletedRanges.floorEntry(from);
+        byte[] next = before == null ? from : later(from, before.getValue());
+        for (var range : deletedRanges.subMap(from, false, to, false).entrySet()) {
+            if (base.visit(next, range.getKey(), visitor)) {
+                return true;
+            }
+            next = range.getValue();
+        }
+        return ORDER.compare(next, to) < 0 && base.visit(next, to, visitor);
+    }
+
+    private static byte[] later(byte[] one, byte[] other) {
+        return ORDER.compare(one, other) >= 0 ? one : other;
+    }
+
+    /** Merges written rows into the stream of stored rows. Its methods return whether to continue. */
+    private static final class Merge {
+        private final Iterator<Map.Entry<byte[], byte[]>> written;
+        private final BiPredicate<byte[], byte[]> visitor;
+
+        /** The next written row; null if there is none. */
+        private Map.Entry<byte[], byte[]> next;
+
+        Merge(Iterator<Map.Entry<byte[], byte[]>> written, BiPredicate<byte[], byte[]> visitor) {
+            this.written = written;
+            this.visitor = visitor;
+            next = written.hasNext() ? written.next() : null;
+        }
+
+        boolean visitWith(byte[] storedKey, byte[] storedRow) {
+            if (!visitBefore(storedKey)) {
+                return false;
+            }
+            boolean isOverwritten = next != null && Arrays.equals(next.getKey(), storedKey);
+            return isOverwritten ? visitNext() : visitor.test(storedKey, storedRow);
+        }
+
+        boolean visitBefore(byte[] key) {
+            while (next != null && ORDER.compare(next.getKey(), key) < 0) {
+                if (!visitNext()) {
+                    return false;
+                }
+            }
+            return true;
+        }
+
+        private boolean visitNext() {
+            var row = next;
+            next = written.hasNext() ? written.next() : null;
+            return row.getValue() == TOMBSTONE || visitor.test(row.getKey(), row.getValue());
+        }
+    }
+}

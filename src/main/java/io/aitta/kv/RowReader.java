@@ -1,0 +1,45 @@
+package io.aitta.kv;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
+import java.util.function.BiPredicate;
+
+/**
+ * Reads the rows of one partition. Rows are sorted by their keys, as unsigned bytes; {@link RowLayout} says what they
+ * mean. Keys and rows that are passed or returned must not be changed. Every method may throw {@link Failure}.
+ */
+public interface RowReader {
+
+    /** Returns null if there is no such row. */
+    byte[] get(byte[] key);
+
+    /**
+     * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive), in key order.
+     *
+     * @param visitor gets the key and the row, and returns whether to continue
+     * @return whether the visitor stopped the iteration
+     */
+    boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor);
+
+    /** Reports a row that is not what was written, and returns the exception to throw. */
+    Failure corrupt(String evidence);
+
+    /** Decodes a row without copying it. */
+    default <T> T parse(Parser<T> parser, byte[] row) {
+        try {
+            return Protos.parse(parser, UnsafeByteOperations.unsafeWrap(row));
+        } catch (InvalidProtocolBufferException e) {
+            throw corrupt("a row does not decode: " + e.getMessage());
+        }
+    }
+
+    /** The rows cannot be read. That is a fault of the replica, not of the operation that reads them. */
+    class Failure extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        public Failure(String message, Throwable cause) {
+            super(message, cause);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+package io.aitta.partition.replica;
+
+import io.aitta.kv.Evaluator;
+import io.aitta.raft.Status;
+import io.aitta.raft.Term;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import java.util.ArrayList;
+import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Evaluates a primary's writes, and ties its {@link Evaluator} to one term. The evaluator reads the primary's own
+ * uncommitted entries, so an outcome is valid only if its entry commits; {@link InFlightWrites} holds it until then.
+ * That goes for an entry without changes too: its commit proves that this replica was still the primary, as the lease
+ * does for a read.
+ *
+ * <p>Used only by {@link ReplicaLog}. Not final, because the simulator breaks its rules to prove that it would notice.
+ */
+class Proposer {
+
+    private static final Logger LOG = LoggerFactory.getLogger(Proposer.class);
+
+    /** While uncommitted entries take this much memory, the next batch waits for their commit. */
+    private static final long MAX_PENDING_BYTES = 8 << 20;
+
+    /**
+     * A log entry and the writes in it.
+     *
+     * @param outcomes one for each operation of {@code writes}
+     * @param rest the writes that did not fit
+     */
+    record Proposal(byte[] entry, List<Replica.Write> writes, List<byte[]> outcomes, List<Replica.Write> rest) {}
+
+    private final LocalReplica local;
+    private final long batchBytes;
+
+    /** Null unless this replica is the primary and has evaluated writes in {@link #term}. */
+    private Evaluator evaluator;
+
+    private Term term;
+
+    Proposer(LocalReplica local, long batchBytes) {
+        this.local = local;
+        this.batchBytes = batchBytes;
+    }
+
+    /** Whether a primary may evaluate. A new one must first apply its whole log, whose effects it could not see. */
+    boolean mayEvaluate(Status status) {
+        return evaluator != null || local.appliedIndex() == status.lastIndex().value();
+    }
+
+    /** Whether the next batch may be evaluated before the earlier entries are committed. */
+    boolean mayOverlap() {
+        return evaluator != null && evaluator.pendingBytes() < MAX_PENDING_BYTES;
+    }
+
+    /** Evaluates the first writes. The caller must append the entry to the log. */
+    Proposal evaluate(List<Replica.Write> writes, Status status) {
+        if (evaluator == null) {
+            ReplicaStore store = local.store();
+            evaluator = new Evaluator(store.rows(), store.applyState());
+        }
+        term = status.term();
+        var operations = new ArrayList<byte[]>();
+        writes.forEach(write -> operations.addAll(write.operations()));
+        var result = evaluator.evaluate(operations, local.nowMillis(), batchBytes);
+        result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
+
+        var evaluated = new ArrayList<Replica.Write>(writes.size());
+        var rest = new ArrayList<Replica.Write>(0);
+        int left = result.outcomes().size();
+        for (var write : writes) {
+            int fitting = Math.min(left, write.count());
+            left -= fitting;
+            if (fitting > 0) {
+                evaluated.add(write.part(0, fitting));
+            }
+            if (fitting < write.count()) {
+                rest.add(write.part(fitting, write.count()));
+            }
+        }
+        return new Proposal(result.entry(), evaluated, result.outcomes(), rest);
+    }
+
+    /** Called when the store has applied a data entry. */
+    void applied(Term entryTerm) {
+        if (evaluator != null && entryTerm.equals(term)) {
+            evaluator.applied();
+        }
+    }
+
+    /** Drops the pending effects of a primary that has stepped down: the next one may overwrite its entries. */
+    void onStatus(Status status) {
+        if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
+            evaluator = null;
+        }
+    }
+}

@@ -1,0 +1,202 @@
+package io.aitta.kv;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.proto.record.v1.HashField;
+import io.aitta.proto.record.v1.KeyMoveOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.record.v1.TransactionOperation;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** What does not fit into a log entry waits for the next one; only what could never fit is rejected. */
+class EntryLimitsTest {
+
+    private static final ByteString LARGE = ByteString.copyFrom(new byte[512 << 10]);
+    private static final ByteString HASH = ByteString.copyFromUtf8("h");
+
+    /** One operation cannot read this many large values. */
+    private static final int TOO_MANY = SizeLimits.OPERATION_READS / LARGE.size();
+
+    private final MemoryState state = new MemoryState();
+
+    @Test
+    void smallAppendsToALargeValueAreSpreadOverEntriesAndNoneIsRejected() {
+        state.apply(1, Operations.set(key(0), LARGE.substring(0, 100_000), null));
+
+        var outcomes = state.apply(2, Collections.nCopies(100, Operations.append(key(0), HASH, 0, LARGE.size(), null)));
+
+        assertThat(outcomes.stream().map(outcome -> outcome.getAppend().getLength()))
+                .containsExactlyElementsOf(IntStream.rangeClosed(100_001, 100_100)
+                        .mapToObj(i -> (long) i)
+                        .toList());
+        assertThat(state.entries).hasSizeBetween(16, 20).allMatch(entry -> entry.length <= SizeLimits.BATCH);
+    }
+
+    @Test
+    void anOperationThatWaitsForTheNextEntryLeavesNoTrace() {
+        var waiting = Operations.set(key(2), LARGE, stamp("client", 1));
+
+        assertThat(state.evaluate(1, List.of(Operations.set(key(1), LARGE, null), waiting)))
+                .hasSize(1);
+        state.commit(0);
+
+        assertThat(state.values()).containsOnlyKeys(key(1));
+        assertThat(state.sessionRows()).isEmpty();
+        assertThat(state.apply(2, waiting).get(0).getSet().getVersion()).isEqualTo(2);
+    }
+
+    @Test
+    void anEntryEndsWhenItsOperationsHaveReadMuch() {
+        storeLargeValues(50);
+        var deletes = IntStream.range(0, 50)
+                .mapToObj(i -> Operations.delete(key(i), null))
+                .toList();
+
+        assertThat(state.evaluate(2, deletes))
+                .hasSize(SizeLimits.ENTRY_WORK / LARGE.size())
+                .allMatch(Outcome::hasDelete);
+    }
+
+    @Test
+    void aTransactionThatReadsTooMuchIsStoppedAndHasNoEffect() {
+        storeLargeValues(TOO_MANY + 10);
+        var transaction = TransactionOperation.newBuilder();
+        IntStream.range(0, TOO_MANY + 10)
+                .forEach(i ->
+                        transaction.addOperationsBuilder().getDeleteBuilder().setKey(key(i)));
+        state.readBytes = 0;
+
+        var outcome = state.apply(2, Operations.transaction(transaction.build(), null))
+                .get(0);
+
+        assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+        assertThat(state.readBytes).isLessThan(SizeLimits.OPERATION_READS + 2L * LARGE.size());
+        assertThat(state.changes).isEmpty();
+    }
+
+    /** The row of each field repeats the key, so a small operation could write more than 100 MB. */
+    @Test
+    void theKeyCountsForEachField() {
+        var longKey = ByteString.copyFrom(new byte[1024]);
+        var set = Operation.newBuilder();
+        for (int i = 0; i < 10_000; i++) {
+            set.getHashSetBuilder().addFieldsBuilder().setName(key(i)).setValue(ByteString.EMPTY);
+        }
+        set.getHashSetBuilder().setKey(longKey);
+        var ofLongKey = Operations.encode(set, null);
+        set.getHashSetBuilder().setKey(HASH);
+        var copy = KeyMoveOperation.newBuilder().setKey(HASH).setTo(longKey).setKeep(true);
+
+        var outcomes = state.apply(
+                1,
+                ofLongKey,
+                Operations.encode(set, null),
+                Operations.encode(Operation.newBuilder().setMove(copy), null));
+
+        assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+        assertThat(outcomes.get(1).getHashSet().getAdded()).isEqualTo(10_000);
+        assertThat(outcomes.get(2).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+        assertThat(state.fields()).containsOnlyKeys(HASH);
+    }
+
+    @Test
+    void aHashOfLargeFieldsIsNeitherCopiedNorReadToItsEndButCanBeDeleted() {
+        storeLargeFields(100);
+        var copy = KeyMoveOperation.newBuilder().setKey(HASH).setTo(key(0)).setKeep(true);
+        state.readBytes = 0;
+
+        var outcomes = state.apply(
+                2, Operations.encode(Operation.newBuilder().setMove(copy), null), Operations.delete(HASH, null));
+
+        assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
+        assertThat(outcomes.get(1).getDelete().getExisted()).isTrue();
+        assertThat(state.readBytes).isLessThan(SizeLimits.OPERATION_READS / 3);
+        assertThat(state.fields()).isEmpty();
+    }
+
+    @Test
+    void aPageOfNamesEndsWhenTheValuesReadForItAreMany() {
+        storeLargeFields(3);
+        var get = Operation.newBuilder();
+        get.getGetBuilder().setKey(HASH).getPageBuilder().setNamesOnly(true);
+
+        var page = state.apply(2, Operations.encode(get, null)).get(0).getGet();
+
+        assertThat(page.getFieldsList()).hasSize(1).noneMatch(HashField::hasValue);
+        assertThat(page.getMore()).isTrue();
+    }
+
+    /** The largest changes, the largest outcome, and the end of all other sessions with all their rows. */
+    @Test
+    void theLargestEntryIsWithinItsLimit() {
+        var limits = SessionTable.Limits.DEFAULT;
+        for (int sequence = 1; sequence <= limits.outcomes() / limits.sessions(); sequence++) {
+            int number = sequence;
+            state.apply(
+                    1,
+                    IntStream.range(0, limits.sessions())
+                            .mapToObj(client -> Operations.marker(HASH, stamp("%064d".formatted(client), number)))
+                            .toList());
+        }
+        storeLargeValues(1);
+        var transaction = TransactionOperation.newBuilder();
+        transaction.addOperationsBuilder().getGetBuilder().setKey(key(0));
+        for (int i = 1; i <= 2; i++) {
+            transaction
+                    .addOperationsBuilder()
+                    .getAppendBuilder()
+                    .setKey(key(i))
+                    .setOffset(499_000)
+                    .setMaxValueBytes(LARGE.size());
+        }
+
+        var outcome = state.apply(
+                2 * SessionTable.MAX_UNUSED_MILLIS,
+                Operations.transaction(
+                        transaction.build(),
+                        stamp("c", 1).toBuilder().setStartedMillis(5).build()));
+
+        assertThat(outcome).allMatch(Outcome::hasTransaction);
+        assertThat(state.sessionRows()).hasSize(1);
+        assertThat(state.entries.get(0).length).isBetween(1_600_000, SizeLimits.ENTRY);
+    }
+
+    private void storeLargeValues(int count) {
+        state.apply(
+                1,
+                IntStream.range(0, count)
+                        .mapToObj(i -> Operations.set(key(i), LARGE, null))
+                        .toList());
+    }
+
+    private void storeLargeFields(int count) {
+        for (int i = 0; i < count; i++) {
+            var set = Operation.newBuilder();
+            set.getHashSetBuilder()
+                    .setKey(HASH)
+                    .addFieldsBuilder()
+                    .setName(key(i))
+                    .setValue(LARGE);
+            state.apply(1, Operations.encode(set, null));
+        }
+    }
+
+    private static SessionStamp stamp(String client, long sequence) {
+        return SessionStamp.newBuilder()
+                .setClientId(ByteString.copyFromUtf8(client))
+                .setSequence(sequence)
+                .build();
+    }
+
+    private static ByteString key(int number) {
+        return ByteString.copyFromUtf8("k" + number);
+    }
+}

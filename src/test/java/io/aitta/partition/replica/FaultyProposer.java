@@ -1,0 +1,70 @@
+package io.aitta.partition.replica;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.EffectsCodec;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.raft.Status;
+import java.util.List;
+
+/** The real {@link Proposer}, apart from the one rule that a planted bug breaks. */
+final class FaultyProposer extends Proposer {
+
+    private final LocalReplica local;
+    private final ShellBug planted;
+
+    FaultyProposer(LocalReplica local, long batchBytes, ShellBug planted) {
+        super(local, batchBytes);
+        this.local = local;
+        this.planted = planted;
+    }
+
+    @Override
+    boolean mayEvaluate(Status status) {
+        return planted == ShellBug.EVALUATES_TOO_EARLY || super.mayEvaluate(status);
+    }
+
+    @Override
+    boolean mayOverlap() {
+        return planted == ShellBug.EVALUATES_TOO_EARLY || super.mayOverlap();
+    }
+
+    @Override
+    void onStatus(Status status) {
+        if (planted != ShellBug.KEEPS_PENDING_EFFECTS) {
+            super.onStatus(status);
+        }
+    }
+
+    @Override
+    Proposal evaluate(List<Replica.Write> writes, Status status) {
+        var proposal = super.evaluate(writes, status);
+        boolean hasReadUncommitted = local.appliedIndex() < status.lastIndex().value()
+                || EffectsCodec.decode(proposal.entry()).getChangesCount() > 0;
+        if (planted
+                == (hasReadUncommitted ? ShellBug.RESPONDS_BEFORE_COMMIT : ShellBug.FAILS_CONDITION_WITHOUT_LEASE)) {
+            reportFailedConditions(proposal);
+        }
+        return proposal;
+    }
+
+    private void reportFailedConditions(Proposal proposal) {
+        var outcomes = proposal.outcomes().iterator();
+        for (var write : proposal.writes()) {
+            for (int i = 0; i < write.count(); i++) {
+                byte[] outcome = outcomes.next();
+                if (isFailedCondition(outcome)) {
+                    var early = new Replica.Outcomes(write.group(), write.first() + i, List.of(outcome));
+                    write.replyTo().tell(new Replica.Written(local.appliedIndex(), List.of(early)));
+                }
+            }
+        }
+    }
+
+    private static boolean isFailedCondition(byte[] outcome) {
+        try {
+            return Outcome.parseFrom(outcome).getSet().getNotApplied();
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError(e);
+        }
+    }
+}

@@ -363,6 +363,7 @@ final class Node implements AutoCloseable {
         replicas.stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
         Checkpointer.start(
                 system, store, replicas, sections.replica().checkpointInterval(), Checkpointer.MAX_REPLAY_BYTES);
+        replicas.pacer().start(system, store);
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
         var changes = spawn(ChangeServer.create(self, replicas, routing.calls(), placements), ChangeServer.NAME);

@@ -39,6 +39,7 @@ public final class LocalReplicas {
     /** The bytes of the batches that replicas of this node have applied since it was started. */
     final LongAdder bytesApplied = new LongAdder();
 
+    private final WritePacer pacer = new WritePacer();
     private final Corruption corruption = new Corruption();
 
     /** When corruption was found, by {@link #clock}; null if none was. */
@@ -55,6 +56,10 @@ public final class LocalReplicas {
         corruption.whenFound(cause -> corruptSinceNanos = clock.nanos());
         this.disks = new DiskSpaceTracker(clock::nanos);
         this.stalls = new StallDetector(clock::nanos);
+    }
+
+    public WritePacer pacer() {
+        return pacer;
     }
 
     /** The clock of this node. Keys expire by it. */

@@ -414,7 +414,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void propose() {
         long now = local.nowNanos();
         var throttle = local.throttle;
-        long pauseNanos = throttle.nextBatchAtNanos(now) - now;
+        // Changes of the topology are small, and may be what relieves the store.
+        long paceNanos = id.equals(PartitionId.META)
+                ? 0
+                : replicaContext.replicas().pacer().delayNanos(now);
+        long pauseNanos = Math.max(paceNanos, throttle.nextBatchAtNanos(now) - now);
         if (pauseNanos > 0) {
             if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
                 timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(pauseNanos));

@@ -362,6 +362,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var proposal = local.stalls.watch(() -> proposer.evaluate(writes, status));
         inFlight.propose(proposal);
         proposedBytes = proposal.entry().length;
+        replicaContext.replicas().pacer().proposed(proposedBytes, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
     }
 

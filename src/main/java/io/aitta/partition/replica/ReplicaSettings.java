@@ -5,6 +5,7 @@ import io.aitta.node.config.ConfigSection;
 import io.aitta.node.config.Settings;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.raft.RaftConfig;
+import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;
 
 /** The sections {@code aitta.replication} and {@code aitta.store}: how replicas work together, and what they keep. */
@@ -22,6 +23,7 @@ public record ReplicaSettings(
     public static ReplicaSettings read(Settings settings) {
         var replication = settings.section("aitta.replication");
         var store = settings.section("aitta.store");
+        var machine = StoreSizing.ofThisMachine();
         return new ReplicaSettings(
                 new RaftConfig(
                         nanos(replication, "lease"),
@@ -43,9 +45,13 @@ public record ReplicaSettings(
                         replication.integer("batch-operations", 1, 100_000),
                         replication.bytes("batch-bytes", 1, SizeLimits.BATCH),
                         SizeLimits.MESSAGE),
-                store.bytes("block-cache", MIB, Integer.MAX_VALUE),
-                store.bytes("write-buffer", MIB, Integer.MAX_VALUE),
+                memory(store, "block-cache", machine.blockCacheBytes()),
+                memory(store, "write-buffer", machine.writeBufferBytes()),
                 store.duration("checkpoint-interval", Duration.ofMillis(100), Duration.ofHours(1)));
+    }
+
+    private static long memory(ConfigSection section, String key, long auto) {
+        return section.string(key).equals("auto") ? auto : section.longBytes(key, MIB, 1L << 40);
     }
 
     private static long nanos(ConfigSection section, String key) {

@@ -35,20 +35,20 @@ import org.rocksdb.WriteBufferManager;
 import org.rocksdb.WriteOptions;
 
 /**
- * RocksDB with the settings of this store: for few cores and limited memory, without a write-ahead log, and returning
+ * RocksDB with the settings of this store: with bounded memory, without a write-ahead log, and returning
  * unused native memory. All rows are in one column family, so after a crash the store has all writes up to some point
  * and none after it.
  *
  * <p>Every method but {@link #open}, {@link #guard} and {@link #close} must be called inside the {@link CloseGuard}.
  */
 final class Engine {
-    private static final int BACKGROUND_JOBS = 2;
+
     private static final int OPEN_FILES = 1024;
     private static final int BLOCK_BYTES = 8 * 1024;
     private static final double BLOOM_BITS_PER_KEY = 10;
     private static final double CACHE_SHARE_FOR_INDEXES = 0.3;
     /**
-     * The number of bytes that a compaction writes before it removes old files. It must fit into the free space that
+     * The bytes that running compactions write before they remove old files. It must fit into the free space that
      * the node reserves.
      */
     private static final long COMPACTION_BYTES = 256L << 20;
@@ -60,6 +60,21 @@ final class Engine {
 
     /** Overlapping removed ranges in memory cost every read a time that grows with the square of their number. */
     private static final int RANGES_TO_FLUSH = 500;
+
+    /** Merging many flushed files at once writes the level below less often. */
+    private static final int L0_FILES_TO_COMPACT = 8;
+
+    /** The ranges in which {@link #backlog} rises from 0 to 1. RocksDB blocks writers only well beyond them. */
+    private static final Ramp L0_FILES = new Ramp(2 * L0_FILES_TO_COMPACT, 6 * L0_FILES_TO_COMPACT);
+
+    private static final Ramp UNFLUSHED_MEMTABLES = new Ramp(1, 3);
+    private static final Ramp PENDING_COMPACTION_BYTES = new Ramp(16L << 30, 64L << 30);
+
+    private record Ramp(long from, long to) {
+        double at(long value) {
+            return Math.max(0, Math.min(1, (double) (value - from) / (to - from)));
+        }
+    }
 
     private static final long MANIFEST_BYTES = 16L << 20;
     private static final long INFO_LOG_BYTES = 4L << 20;
@@ -160,16 +175,23 @@ final class Engine {
         var removed = TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(
                 DELETION_WINDOW, DELETIONS_TO_COMPACT, 0);
         natives.push(removed);
+        int compactions = StoreSizing.ofThisMachine().compactions();
         var options = RocksOptions.create(RowKeys.GENERATION_PREFIX_BYTES + 1)
                 .setTableFormatConfig(table)
                 .setWriteBufferManager(writeBuffers)
                 .setWriteBufferSize(writeBufferBytes / 2)
-                .setMaxWriteBufferNumber(3)
+                .setMaxWriteBufferNumber(2 * (int) UNFLUSHED_MEMTABLES.to())
+                .setLevel0FileNumCompactionTrigger(L0_FILES_TO_COMPACT)
+                .setLevel0SlowdownWritesTrigger(3 * (int) L0_FILES.to())
+                .setLevel0StopWritesTrigger(4 * (int) L0_FILES.to())
+                .setSoftPendingCompactionBytesLimit(3 * PENDING_COMPACTION_BYTES.to())
+                .setHardPendingCompactionBytesLimit(4 * PENDING_COMPACTION_BYTES.to())
                 .setMemtableMaxRangeDeletions(RANGES_TO_FLUSH)
-                .setMaxBytesForLevelBase(2 * writeBufferBytes)
-                .setMaxBackgroundJobs(BACKGROUND_JOBS)
+                .setMaxBytesForLevelBase(L0_FILES_TO_COMPACT * writeBufferBytes / 2)
+                .setMaxBackgroundJobs(1 + compactions)
                 .setMaxSubcompactions(1)
-                .setMaxCompactionBytes(COMPACTION_BYTES)
+                .setMaxCompactionBytes(COMPACTION_BYTES / compactions)
+                .setTargetFileSizeBase(COMPACTION_BYTES / compactions / 4)
                 .setMaxOpenFiles(FileDescriptorLimit.forStore(OPEN_FILES))
                 .setMaxFileOpeningThreads(1)
                 .setBytesPerSync(1 << 20)
@@ -375,6 +397,14 @@ final class Engine {
         return Double.parseDouble(properties.getOrDefault(name, "0"));
     }
 
+    /** See {@link Store#backlog}. */
+    double backlog() throws RocksDBException {
+        double compactions = Math.max(
+                L0_FILES.at(Long.parseLong(db.getProperty("rocksdb.num-files-at-level0"))),
+                PENDING_COMPACTION_BYTES.at(db.getLongProperty("rocksdb.estimate-pending-compaction-bytes")));
+        return Math.max(compactions, UNFLUSHED_MEMTABLES.at(db.getLongProperty("rocksdb.num-immutable-mem-table")));
+    }
+
     StoreStatistics statistics() throws RocksDBException {
         return new StoreStatistics(
                 sizeBytes(),
@@ -383,10 +413,7 @@ final class Engine {
                 db.getLongProperty("rocksdb.num-running-compactions"),
                 db.getLongProperty("rocksdb.estimate-pending-compaction-bytes"),
                 db.getLongProperty("rocksdb.num-running-flushes"),
-                db.getLongProperty("rocksdb.actual-delayed-write-rate") > 0
-                                || db.getLongProperty("rocksdb.is-write-stopped") > 0
-                        ? 1
-                        : 0,
+                backlog() > 0 ? 1 : 0,
                 db.getLongProperty("rocksdb.background-errors"),
                 db.getLongProperty("rocksdb.block-cache-usage"),
                 db.getLongProperty("rocksdb.block-cache-capacity"),

@@ -194,6 +194,11 @@ public final class RocksStore implements Store {
     }
 
     @Override
+    public double backlog() {
+        return engine.guard().inside("report its backlog", engine::backlog);
+    }
+
+    @Override
     public StoreStatistics statistics() {
         return engine.guard().inside("report its statistics", engine::statistics);
     }

@@ -32,6 +32,12 @@ public interface Store extends AutoCloseable {
     /** The approximate size on disk. */
     long sizeBytes();
 
+    /**
+     * How far flushes and compactions are behind: from 0, if they keep up, to 1. The store does not delay writes in this
+     * range, so the caller has to. Cheap.
+     */
+    double backlog();
+
     /** The store's present metrics. Cheap. */
     StoreStatistics statistics();
 

@@ -184,6 +184,21 @@ class ReplicaTest {
     }
 
     @Test
+    void writesWaitWhileTheStoreHasABacklogAndTheNodeHasUsedUpItsRate() {
+        becomes(Statuses.primary(N1, 1));
+        replicas.pacer().setBacklog(1);
+        long before = System.nanoTime();
+        replicas.pacer().proposed(1 << 20, replicas.clock().nanos());
+
+        write(1, false);
+
+        assertThat(proposed()).containsExactly("1/0");
+        assertThat(Duration.ofNanos(System.nanoTime() - before))
+                .as("1 MiB at 4 MiB/s")
+                .isGreaterThanOrEqualTo(Duration.ofMillis(250));
+    }
+
+    @Test
     void onlyTheOperationsOfACallThatExceedTheQueueAreRejected() {
         write(6, false);
         write(4, false);
@@ -740,6 +755,11 @@ class ReplicaTest {
 
     /** A store that holds one replica. */
     private record OneReplica(ReplicaStore replica) implements Store {
+        @Override
+        public double backlog() {
+            return 0;
+        }
+
         @Override
         public ReplicaStore replica(PartitionId id) {
             return replica;

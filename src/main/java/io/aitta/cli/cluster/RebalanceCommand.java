@@ -45,11 +45,18 @@ final class RebalanceCommand extends AdminCliCommand {
         var request = RebalanceRequest.newBuilder().setTable(table).setDryRun(dryRun);
         epoch.expected().ifPresent(request::setExpectedEpoch);
         RebalanceResponse plan = admin().rebalance(request.build());
-        print(plan, unused -> MovesReport.plan(plan) + summary(plan) + "\n");
-        io().out().flush();
+        Runnable printPlan = () -> print(plan, unused -> MovesReport.plan(plan) + summary(plan) + "\n");
+        // A person reads the plan while waiting. A script must not get a result from a wait that fails.
+        if (!isJson()) {
+            printPlan.run();
+            io().out().flush();
+        }
         if (wait) {
             var progress = new MovesProgress(progress());
             Polling.await(waiting.within(), () -> poll(plan, table, progress));
+        }
+        if (isJson()) {
+            printPlan.run();
         }
         return ExitStatus.DONE;
     }

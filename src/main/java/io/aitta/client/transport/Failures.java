@@ -55,7 +55,7 @@ public final class Failures {
     static AittaException of(CallError error, boolean changes, Endpoint node, Throwable cause) {
         Status.Code code = Status.fromCodeValue(error.getCode()).getCode();
         ErrorReason reason = error.getReason().isEmpty() ? reasonOf(code) : reasonNamed(error.getReason());
-        String said = error.getMessage().isEmpty() ? code.name() : error.getMessage();
+        String said = messageOf(error, code, reason);
         Duration retryAfter = error.hasRetryMillis() ? Duration.ofMillis(error.getRetryMillis()) : null;
         Kind kind = rejectionKind(code);
         if (kind != null) {
@@ -153,6 +153,16 @@ public final class Failures {
             case TABLE_NOT_FOUND -> Kind.NOT_FOUND;
             default -> Kind.PRECONDITION;
         };
+    }
+
+    /** A reason that this client has no constant for stays in the message, as does a status without a reason. */
+    private static String messageOf(CallError error, Status.Code code, ErrorReason reason) {
+        String message = error.getMessage().isEmpty() ? code.name() : error.getMessage();
+        if (reason == ErrorReason.UNRECOGNIZED) {
+            return message + " (" + error.getReason() + ")";
+        }
+        boolean hidesCode = reason == ErrorReason.ERROR_REASON_UNSPECIFIED && !error.getMessage().isEmpty();
+        return hidesCode ? message + " (" + code.name() + ")" : message;
     }
 
     /** Decodes a reason, which is sent by name, as google.rpc.ErrorInfo requires. */

@@ -378,6 +378,10 @@ class AdminCommandsTest extends SingleNodeFixture {
                 .startsWith(true, false, false)
                 .endsWith(true);
         assertThat(asked).extracting(RebalanceRequest::getTable).startsWith("", "users", "");
+        proxy.stub(RebalanceRequest.class, plan);
+        var timedOut = shell.run("-o", "json", "rebalance", "--wait", "--within", "100ms");
+        assertThat(timedOut.status()).isEqualTo(1);
+        assertThat(timedOut.out()).doesNotContain("primaries_to_transfer");
         proxy.stub(RebalanceRequest.class, nothing);
         shell.run("rebalance").prints("nothing to move, epoch 51\n");
     }

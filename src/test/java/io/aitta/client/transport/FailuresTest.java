@@ -1,4 +1,5 @@
 package io.aitta.client.transport;
+import io.aitta.proto.v1.CallError;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -21,6 +22,15 @@ class FailuresTest {
         assertThat(Failures.of(status, new Metadata(), false, false, new Endpoint("a", 7400)))
                 .hasMessageContaining(
                         "node a:7400 cannot be reached: its certificate has expired (NotAfter: Thu Dec 17");
+    }
+
+    @Test
+    void aReasonThatTheClientDoesNotKnowIsNotLost() {
+        var node = new Endpoint("a", 7400);
+        var error = CallError.newBuilder().setCode(Status.Code.UNAUTHENTICATED.value()).setMessage("no");
+
+        assertThat(Failures.of(error.build(), false, node, null)).hasMessageContaining("UNAUTHENTICATED");
+        assertThat(Failures.of(error.setReason("OF_A_NEWER_NODE").build(), false, node, null)).hasMessageContaining("OF_A_NEWER_NODE");
     }
 
     @Test

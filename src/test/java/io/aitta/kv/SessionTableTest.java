@@ -403,7 +403,8 @@ class SessionTableTest {
             assertThat(steady.sessionRows().values().stream()
                             .mapToInt(Map::size)
                             .sum())
-                    .isLessThanOrEqualTo(FEW.outcomes());
+                    .as("rows, of which one in each session may have no outcomes")
+                    .isLessThanOrEqualTo(FEW.outcomes() + FEW.sessions());
         }
     }
 

@@ -76,7 +76,13 @@ public final class Failures {
         return new OutcomeUnknown(
                 nodeSaid,
                 isForgotten
-                        ? new Rejected(Kind.PRECONDITION, ErrorReason.SESSION_EXPIRED, said, null, error.getMetadataMap(), cause)
+                        ? new Rejected(
+                                Kind.PRECONDITION,
+                                ErrorReason.SESSION_EXPIRED,
+                                said,
+                                null,
+                                error.getMetadataMap(),
+                                cause)
                         : cause);
     }
 
@@ -161,7 +167,8 @@ public final class Failures {
         if (reason == ErrorReason.UNRECOGNIZED) {
             return message + " (" + error.getReason() + ")";
         }
-        boolean hidesCode = reason == ErrorReason.ERROR_REASON_UNSPECIFIED && !error.getMessage().isEmpty();
+        boolean hidesCode = reason == ErrorReason.ERROR_REASON_UNSPECIFIED
+                && !error.getMessage().isEmpty();
         return hidesCode ? message + " (" + code.name() + ")" : message;
     }
 

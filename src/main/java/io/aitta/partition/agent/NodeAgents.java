@@ -61,7 +61,8 @@ public interface NodeAgents {
                 .map(node -> diskUsage(node, limit)
                         .thenAccept(response -> response.ifPresent(usage -> {
                             available.put(node, DiskCapacity.available(usage.bytesAboveReserve(), usage.storedBytes()));
-                            usage.replicas().forEach(replica -> sizes.merge(replica.partition(), replica.bytes(), Math::max));
+                            usage.replicas()
+                                    .forEach(replica -> sizes.merge(replica.partition(), replica.bytes(), Math::max));
                         }))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new);

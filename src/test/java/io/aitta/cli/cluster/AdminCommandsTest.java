@@ -439,7 +439,8 @@ class AdminCommandsTest extends SingleNodeFixture {
                         .setEpoch(50)
                         .setPartition(CannedResponses.partition(
                                 CannedResponses.replica("n1", Role.ROLE_SECONDARY, 812, 0),
-                                CannedResponses.replica("n2", Role.ROLE_SECONDARY, 0, 0).clearState()))
+                                CannedResponses.replica("n2", Role.ROLE_SECONDARY, 0, 0)
+                                        .clearState()))
                         .build());
         String[] words = {"partition", "recover", "users", "3", "--unsafe"};
         shell.run(words)

@@ -1,11 +1,11 @@
 package io.aitta.client.transport;
-import io.aitta.proto.v1.CallError;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.client.AittaException.OutcomeUnknown;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
+import io.aitta.proto.v1.CallError;
 import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.internal.GrpcUtil;
@@ -27,10 +27,13 @@ class FailuresTest {
     @Test
     void aReasonThatTheClientDoesNotKnowIsNotLost() {
         var node = new Endpoint("a", 7400);
-        var error = CallError.newBuilder().setCode(Status.Code.UNAUTHENTICATED.value()).setMessage("no");
+        var error = CallError.newBuilder()
+                .setCode(Status.Code.UNAUTHENTICATED.value())
+                .setMessage("no");
 
         assertThat(Failures.of(error.build(), false, node, null)).hasMessageContaining("UNAUTHENTICATED");
-        assertThat(Failures.of(error.setReason("OF_A_NEWER_NODE").build(), false, node, null)).hasMessageContaining("OF_A_NEWER_NODE");
+        assertThat(Failures.of(error.setReason("OF_A_NEWER_NODE").build(), false, node, null))
+                .hasMessageContaining("OF_A_NEWER_NODE");
     }
 
     @Test

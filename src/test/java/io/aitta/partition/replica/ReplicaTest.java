@@ -535,7 +535,8 @@ class ReplicaTest {
         read(new ReadLevel.Session(10));
         store.reach(10);
         front.tell(Replica.Signal.LOG_PROGRESSED);
-        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index())
+                .isEqualTo(10);
         forwarded.expectNoMessage(Duration.ZERO);
     }
 
@@ -557,7 +558,8 @@ class ReplicaTest {
         requester.expectNoMessage(Duration.ofMillis(50));
         store.reach(10);
         front.tell(Replica.Signal.LOG_PROGRESSED);
-        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(10);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index())
+                .isEqualTo(10);
     }
 
     @Test
@@ -565,7 +567,8 @@ class ReplicaTest {
         store.reach(3);
         becomes(Statuses.primary(N1, 3));
         read(new ReadLevel.Session(1_000));
-        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong()).isTrue();
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong())
+                .isTrue();
     }
 
     private static Status lapsed() {
@@ -594,7 +597,8 @@ class ReplicaTest {
                         ? org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes.complete()
                         : org.apache.pekko.actor.testkit.typed.javadsl.FishingOutcomes.continueAndIgnore());
         becomes(Statuses.primary(N1, 3));
-        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong()).isTrue();
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).strong())
+                .isTrue();
     }
 
     @Test
@@ -608,7 +612,8 @@ class ReplicaTest {
     void withoutABoundTheAppliedStateIsServed() {
         store.reach(2);
         read(ReadLevel.EVENTUAL);
-        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index()).isEqualTo(2);
+        assertThat(requester.expectMessageClass(Replica.ReadValues.class).index())
+                .isEqualTo(2);
     }
 
     @Test

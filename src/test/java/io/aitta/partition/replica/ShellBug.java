@@ -16,7 +16,7 @@ enum ShellBug {
     RESPONDS_BEFORE_COMMIT(Kind.ISOLATION),
 
     /** A failed condition is reported from the applied state, without proof that this replica is still primary. */
-    FAILS_CONDITION_WITHOUT_LEASE(Kind.SUSPENSION),
+    FAILS_CONDITION_WITHOUT_LEASE(Kind.PAUSE_AND_ISOLATION),
 
     /** A primary keeps its pending effects after stepping down. */
     KEEPS_PENDING_EFFECTS(Kind.TRANSFER),

@@ -56,6 +56,7 @@ class ShellSimulationTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(ShellBug planted) {
+
         for (long seed = 1; seed <= MAX_TO_FIND; seed++) {
             try {
                 run(seed, planted);

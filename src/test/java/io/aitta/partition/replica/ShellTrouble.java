@@ -11,6 +11,8 @@ final class ShellTrouble {
         /** All nodes are killed at once. */
         POWER_CUT,
         PAUSE,
+        /** A pause after which the node does not hear from the others at once: it may think that it is still primary. */
+        PAUSE_AND_ISOLATION,
         SUSPENSION,
         ISOLATION,
         DEAFNESS,
@@ -67,7 +69,10 @@ final class ShellTrouble {
         switch (kind) {
             case KILL -> kill(victim, nanos);
             case POWER_CUT -> nodes.forEach(node -> kill(node, nanos));
-            case PAUSE -> {
+            case PAUSE, PAUSE_AND_ISOLATION -> {
+                if (kind == Kind.PAUSE_AND_ISOLATION) {
+                    world.isolate(victim, nanos + world.random.nextLong(500 * MILLI));
+                }
                 process.virtual.pause();
                 world.time.after(nanos, process.virtual::resume);
             }

@@ -190,7 +190,11 @@ class ScanRouterTest {
         openScans.giveBack(snapshot);
         var requester = KIT.<CborMessage>createTestProbe();
         var ask = new ScanServer.Scan(
-                PARTITION, ReadLevel.STRONG, query(KeySpan.ALL, null, 1, "", false), snapshot.number(), requester.getRef());
+                PARTITION,
+                ReadLevel.STRONG,
+                query(KeySpan.ALL, null, 1, "", false),
+                snapshot.number(),
+                requester.getRef());
         new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).respond(ask, requester.getRef()::tell);
         requester.expectMessage(new ScanServer.NoSnapshot());
     }

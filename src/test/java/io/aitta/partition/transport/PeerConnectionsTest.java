@@ -133,7 +133,8 @@ class PeerConnectionsTest {
         assertThat(one.health().hasExited(N2, 2)).isFalse();
         two.connections().close();
         Await.until(
-                "n1 knows that n2 is gone", Duration.ofSeconds(10),
+                "n1 knows that n2 is gone",
+                Duration.ofSeconds(10),
                 () -> !one.health().isConnected(N2) && one.health().hasExited(N2, 2));
     }
 
@@ -151,7 +152,8 @@ class PeerConnectionsTest {
         var again = open(N2, 3, two.connections().port(), Optional.empty());
         again.sees(again.member());
         Await.until(
-                "they are connected", Duration.ofSeconds(10),
+                "they are connected",
+                Duration.ofSeconds(10),
                 () -> one.health().isConnected(N2) && again.health().isConnected(N1));
         one.send(message(1));
         assertThat(next()).isEqualTo(message(1));
@@ -261,7 +263,8 @@ class PeerConnectionsTest {
     }
 
     private static void awaitRejected(End one) throws InterruptedException {
-        Await.until("n2 has closed a connection", Duration.ofSeconds(10), () -> one.health().hasExited(N2, 2));
+        Await.until("n2 has closed a connection", Duration.ofSeconds(10), () -> one.health()
+                .hasExited(N2, 2));
     }
 
     private static void introduce(End one, End two) {
@@ -272,7 +275,8 @@ class PeerConnectionsTest {
     private static void connect(End one, End two) throws InterruptedException {
         introduce(one, two);
         Await.until(
-                "they are connected", Duration.ofSeconds(10),
+                "they are connected",
+                Duration.ofSeconds(10),
                 () -> one.health().isConnected(N2) && two.health().isConnected(N1));
     }
 

@@ -66,6 +66,8 @@ class SnapshotTest {
         assertThat(to.applyState().toBuilder().clearGeneration().build()).isEqualTo(from.applyState());
         assertThat(read(to, "only here")).isNull();
         long revision = to.applyState().getRevision();
+        // A duplicate writes a session row.
+        apply(from, set("key-7", "again", stamp("client-1", 8)));
         apply(to, set("key-7", "again", stamp("client-1", 8)));
         assertThat(read(to, "key-7")).isEqualTo("value-7");
         assertThat(to.applyState().getRevision()).isEqualTo(revision);

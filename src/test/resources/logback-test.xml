@@ -6,7 +6,8 @@
       <pattern>%d{HH:mm:ss.SSS} %-5level %logger{0} - %msg %nopex%n</pattern>
     </encoder>
   </appender>
-  <logger name="io.aitta.storage.journal.JournalWriter" level="OFF"/>
+  <logger name="io.aitta.storage.journal.SegmentWriter" level="OFF"/>
+  <logger name="io.aitta.storage.journal.SqlSource" level="OFF"/>
   <root level="WARN">
     <appender-ref ref="out"/>
   </root>

@@ -118,7 +118,7 @@ final class NodeStorage implements AutoCloseable {
             closeAfter(failure);
             open(
                     journalConfig(scratchDir.resolve("journal"))
-                            .withValue("aitta.journal.backend", ConfigValueFactory.fromAnyRef("rocksdb")),
+                            .withValue("aitta.journal.backend", ConfigValueFactory.fromAnyRef("segments")),
                     scratchDir.resolve("store"));
         }
         // Rejects the journal of another node, or an empty database. No replica with data could begin.

@@ -87,7 +87,7 @@ class ServeIT {
     @CsvSource(
             delimiter = '|',
             value = {
-                "-D aitta.journal.backend=mysql | aitta.journal.backend = mysql (the command line): must be rocksdb, h2 or postgres",
+                "-D aitta.journal.backend=mysql | aitta.journal.backend = mysql (the command line): must be segments, h2 or postgres",
                 "-D aitta.store.block-cache=much | aitta.store.block-cache = much (the command line): must be a size",
             })
     void aWrongSettingIsNamed(String words, String sentence) {
@@ -108,8 +108,11 @@ class ServeIT {
         cluster.stop(node);
         var journal = node.dataDir().resolve("journal").resolve("journal.mv.db");
         corrupt(journal, node, "the journal file " + journal + " is corrupt");
-        var binlog = node.dataDir().resolve("journal").resolve("binlog");
-        corrupt(only(binlog, "MANIFEST-"), node, "the binlog in " + binlog + " is corrupt");
+        var binlog = node.dataDir().resolve("journal").resolve("segments");
+        var segment = only(binlog, ".log");
+        // The second half of a segment may be preallocated space, which holds nothing.
+        corrupt(segment, 100, node, "the binlog in " + binlog + " is corrupt", segment.toString());
+        corrupt(binlog.resolveSibling("segments.manifest"), node, "the binlog in " + binlog + " is corrupt");
         var store = node.dataDir().resolve("store");
         var table = only(store, ".sst");
         corrupt(table, node, "the store in " + store, table.getFileName().toString());
@@ -131,9 +134,13 @@ class ServeIT {
 
     /** Cuts off half of a file, checks that the node fails to start, and restores the file. */
     private void corrupt(Path file, NodeProcess node, String... sentence) throws IOException {
+        corrupt(file, Files.size(file) / 2, node, sentence);
+    }
+
+    private void corrupt(Path file, long bytesLeft, NodeProcess node, String... sentence) throws IOException {
         var whole = Files.readAllBytes(file);
         try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-            channel.truncate(whole.length / 2);
+            channel.truncate(bytesLeft);
         }
         rejected(node, sentence);
         Files.write(file, whole);

@@ -109,7 +109,7 @@ public final class DataDirectory implements AutoCloseable {
         if (!Files.exists(file)) {
             // Looks for files, because an empty subdirectory may be a place where a disk is mounted.
             if (Files.exists(directory.resolve("store/CURRENT"))
-                    || Files.exists(directory.resolve("journal/binlog/CURRENT"))
+                    || Files.exists(directory.resolve("journal/segments.manifest"))
                     || Files.exists(directory.resolve("journal/journal.mv.db"))) {
                 // A node with a new identity could not use the data.
                 throw new ResourceUnavailableException(

@@ -165,6 +165,16 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     @Override
+    public String journalPluginId() {
+        return replicaContext.binlogs().pluginsOf(persistenceId().id()).journal();
+    }
+
+    @Override
+    public String snapshotPluginId() {
+        return replicaContext.binlogs().pluginsOf(persistenceId().id()).snapshotStore();
+    }
+
+    @Override
     public BinlogState emptyState() {
         return new BinlogState();
     }

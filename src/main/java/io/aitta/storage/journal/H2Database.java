@@ -1,20 +1,19 @@
 package io.aitta.storage.journal;
 
 import com.google.common.base.Throwables;
-import io.aitta.node.config.DataDirectory;
 import io.aitta.node.config.DurableFile;
-import io.aitta.node.config.FileLocks;
 import io.aitta.storage.rocksdb.CorruptDataException;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.EOFException;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.h2.api.ErrorCode;
 import org.h2.engine.Database;
 import org.h2.engine.SessionLocal;
@@ -25,37 +24,30 @@ import org.h2.mvstore.MVStore;
 import org.h2.mvstore.MVStoreException;
 import org.h2.mvstore.RandomAccessStore;
 import org.h2.store.fs.FilePath;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import slick.jdbc.H2Profile$;
+import slick.jdbc.JdbcProfile;
 
 /**
- * An H2 database in this process, in one file on top of {@link ChecksummedFile}. It makes three promises. A second
- * process is rejected. An existing file that cannot be read is neither overwritten nor replaced. Data that was synced
- * survives a power failure.
+ * An H2 database in this process, in one file on top of {@link ChecksummedFile}. An existing file that cannot be
+ * read is neither overwritten nor replaced, and data that was synced survives a power failure.
  *
  * <p>Every commit writes to the file once, at the time of the commit ({@code WRITE_DELAY=0}), and H2 has no thread that
  * writes to the file. Unused space is reused immediately ({@code RETENTION_TIME=0}), because the retention time only
  * helps if nobody calls fsync.
  */
-final class H2Database extends SqlDatabase {
-    private static final Logger LOG = LoggerFactory.getLogger(H2Database.class);
+final class H2Database implements SqlDatabase {
     private static final String NAME = "journal";
     private static final int TIDY_BYTES = 256 * 1024;
     private static final int POOR_FILL_PERCENT = 50;
 
+    /** Part of the database's name in H2, so that no opening can be confused with one that has failed. */
+    private static final AtomicLong OPENINGS = new AtomicLong();
+
     private final JournalSettings settings;
     private final String fileSystem;
 
-    /** Holds the lock of the directory; null while it is not locked. */
-    private FileChannel lockFile;
-
+    /** Null before the first opening. A failed connection does not tell its database any more. */
     private Database database;
-    /**
-     * Part of the database's name in H2, different for each opening. If a connection from before a failure is used
-     * again, H2 removes that name from its list. With the same name, the newly opened database could not be reached any
-     * more.
-     */
-    private int openings;
 
     H2Database(JournalSettings settings) {
         this(settings, "");
@@ -72,9 +64,12 @@ final class H2Database extends SqlDatabase {
     }
 
     @Override
-    public synchronized BinlogRows openForWriting() throws SQLException {
-        lockDirectory();
-        openings++;
+    public JdbcProfile profile() {
+        return H2Profile$.MODULE$;
+    }
+
+    @Override
+    public Connection open() throws SQLException {
         try {
             FilePath file = filePath(NAME);
             if (!file.exists()) {
@@ -83,21 +78,33 @@ final class H2Database extends SqlDatabase {
                 // H2 would treat it as a new file.
                 throw corrupt("it is only " + file.size() + " bytes long", null);
             }
-            writer = connect(NAME);
-            database = databaseOf(writer);
-            prepare(writer, "h2.sql");
-            sync();
-            return new SqlRows(writer);
-        } catch (SQLException | RuntimeException e) {
-            if (writer != null) {
-                abandon();
+            var connection = connect(NAME);
+            database = databaseOf(connection);
+            try {
+                SqlTables.prepare(connection, "h2.sql");
+                sync(connection);
+                return connection;
+            } catch (SQLException | RuntimeException e) {
+                abandon(connection);
+                throw e;
             }
-            unlockDirectory();
-            if (e instanceof SQLException failure) {
-                throw explain(failure);
-            }
-            throw e;
+        } catch (SQLException e) {
+            throw explain(e);
         }
+    }
+
+    /** Connects to the file in a journal's directory without ever writing to it. */
+    static Connection openReadOnly(Path directory) throws SQLException {
+        ChecksummedFilePath.register();
+        String url = ChecksummedFilePath.jdbcUrl(
+                OPENINGS.incrementAndGet(),
+                directory.resolve(NAME).toAbsolutePath().toString());
+        return DriverManager.getConnection(
+                url + ";ACCESS_MODE_DATA=r;IFEXISTS=TRUE;DB_CLOSE_ON_EXIT=FALSE;TRACE_LEVEL_FILE=0", "sa", "");
+    }
+
+    static Path fileIn(Path directory) {
+        return directory.resolve(NAME + ".mv.db");
     }
 
     /** The marker file of a journal. If the marker exists without the journal, no empty one is created. */
@@ -118,23 +125,22 @@ final class H2Database extends SqlDatabase {
     private void create() throws SQLException {
         Path marker = markerIn(settings.directory());
         if (Files.exists(marker)) {
-            throw new JournalException("the journal file " + filePath(NAME) + " is missing, though " + marker
-                    + " says that there was one. " + whatToDo());
+            throw JournalException.missing(fileIn(settings.directory()));
         }
         FilePath unfinished = filePath(NAME + "-unfinished");
         if (unfinished.exists()) {
             unfinished.delete();
         }
         try (Connection connection = connect(NAME + "-unfinished")) {
-            prepare(connection, "h2.sql");
-            shutDown(connection);
+            SqlTables.prepare(connection, "h2.sql");
+            close(connection);
         }
         unfinished.moveTo(filePath(NAME), true);
         writeMarker(marker);
     }
 
     /** Creates the marker file. It is on disk when this returns. */
-    static void writeMarker(Path marker) {
+    private static void writeMarker(Path marker) {
         try {
             Files.writeString(
                     marker,
@@ -149,16 +155,14 @@ final class H2Database extends SqlDatabase {
     private Connection connect(String name) throws SQLException {
         boolean create = !name.equals(NAME);
         String path = fileSystem + settings.directory().resolve(name);
-        String url = ChecksummedFilePath.jdbcUrl(openings, path)
+        String url = ChecksummedFilePath.jdbcUrl(OPENINGS.incrementAndGet(), path)
                 + ";WRITE_DELAY=0;RETENTION_TIME=0;PAGE_SIZE=4096;DB_CLOSE_ON_EXIT=FALSE;TRACE_LEVEL_FILE=0;MAX_COMPACT_TIME=0;CACHE_SIZE="
                 + settings.cacheKib() + (create ? "" : ";IFEXISTS=TRUE");
-        Connection connection = DriverManager.getConnection(url, "sa", "");
-        connection.setAutoCommit(false);
-        return connection;
+        return DriverManager.getConnection(url, "sa", "");
     }
 
     @Override
-    public long sizeBytes(BinlogRows reader) {
+    public long sizeBytes(Supplier<Connection> source) {
         return filePath(NAME).size();
     }
 
@@ -166,54 +170,14 @@ final class H2Database extends SqlDatabase {
         return FilePath.get(fileSystem + settings.directory().resolve(name + ".mv.db"));
     }
 
-    private void lockDirectory() {
-        if (lockFile != null) {
-            return;
-        }
-        try {
-            Files.createDirectories(settings.directory(), DataDirectory.OF_OWNER);
-            lockFile = FileLocks.lock(
-                    settings.directory().resolve("lock"),
-                    byThisProcess -> new JournalException("the journal in " + settings.directory()
-                            + " is in use by another process; two nodes cannot share a data directory"));
-        } catch (IOException e) {
-            throw new JournalException("the journal directory " + settings.directory() + " cannot be written: " + e, e);
-        }
-    }
-
-    private void unlockDirectory() {
-        if (lockFile == null) {
-            return;
-        }
-        try {
-            lockFile.close();
-        } catch (IOException e) {
-            LOG.warn("closing the lock file of {} failed", settings.directory(), e);
-        }
-        lockFile = null;
+    @Override
+    public void sync(Connection connection) throws SQLException {
+        SqlTables.update(connection, "CHECKPOINT SYNC");
     }
 
     @Override
-    public synchronized BinlogRows openForReading() throws SQLException {
-        if (database == null) {
-            throw new SQLException("the journal in " + settings.directory() + " is not open");
-        }
-        Connection connection = connect(NAME);
-        connection.setAutoCommit(true);
-        return new SqlRows(connection);
-    }
-
-    @Override
-    public void sync() throws SQLException {
-
-        try (Statement statement = writer.createStatement()) {
-            statement.execute("CHECKPOINT SYNC");
-        }
-    }
-
-    @Override
-    public boolean tidy() throws SQLException {
-        MVStore store = storeOf(writer);
+    public boolean tidy(Connection connection) throws SQLException {
+        MVStore store = storeOf(connection);
         FileStore<?> file = store.getFileStore();
         if (file.size() <= settings.compactAboveBytes()) {
             return false;
@@ -226,36 +190,16 @@ final class H2Database extends SqlDatabase {
         if (file.getChunksFillRate() < POOR_FILL_PERCENT) {
             more |= file.compact(POOR_FILL_PERCENT, TIDY_BYTES);
         }
-        sync();
         return more;
     }
 
     @Override
-    public synchronized void abandon() {
-        try {
-            (database == null ? databaseOf(writer) : database).shutdownImmediately();
-        } catch (SQLException | RuntimeException e) {
-            LOG.warn("closing the failed journal in {} failed too", settings.directory(), e);
-        } finally {
-            database = null;
-            writer = null;
-        }
+    public void abandon(Connection connection) {
+        database.shutdownImmediately();
     }
 
     @Override
-    public synchronized void close() throws SQLException {
-        database = null;
-        try {
-            if (writer != null) {
-                shutDown(writer);
-            }
-        } finally {
-            writer = null;
-            unlockDirectory();
-        }
-    }
-
-    private static void shutDown(Connection connection) throws SQLException {
+    public void close(Connection connection) throws SQLException {
         try (Statement statement = connection.createStatement()) {
             statement.execute("SHUTDOWN");
         }
@@ -296,8 +240,8 @@ final class H2Database extends SqlDatabase {
         return root instanceof IOException && !(root instanceof EOFException);
     }
 
-    /** Reports a failed read if H2 has found its file corrupt. */
-    static void checkRead(Throwable failure, Corruption corruption) {
+    /** Reports a failure if H2 has found its file corrupt. */
+    static void reportIfCorrupt(Throwable failure, Corruption corruption) {
         for (Throwable cause : Throwables.getCausalChain(failure)) {
             if (cause instanceof MVStoreException h2
                     && h2.getErrorCode() == DataUtils.ERROR_FILE_CORRUPT
@@ -309,20 +253,12 @@ final class H2Database extends SqlDatabase {
 
     private JournalException cannotBeOpened(SQLException e) {
         return new JournalException(
-                "the journal file " + filePath(NAME) + " cannot be opened: "
-                        + Throwables.getRootCause(e).getMessage(),
-                e);
+                "the journal file " + filePath(NAME) + " cannot be opened: " + JournalException.rootMessage(e), e);
     }
 
     private JournalException corrupt(String how, SQLException cause) {
         var evidence = new CorruptDataException(filePath(NAME) + ": " + how);
         evidence.initCause(cause);
-        return new JournalException(
-                "the journal file " + filePath(NAME) + " is corrupt: " + how + ". " + whatToDo(), evidence);
-    }
-
-    static String whatToDo() {
-        return "Restore the data directory as a whole from a backup, or start the node with an empty data directory and another"
-                + " node id: the other nodes then fill it again";
+        return JournalException.corrupt("the journal file " + filePath(NAME), how, evidence);
     }
 }

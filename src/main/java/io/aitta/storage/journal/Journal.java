@@ -1,23 +1,32 @@
 package io.aitta.storage.journal;
 
+import com.google.common.io.Closer;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.common.PartitionId;
+import io.aitta.node.config.DataDirectory;
+import io.aitta.node.config.DurableFile;
+import io.aitta.node.config.FileLocks;
 import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.storage.journal.JournalSettings.Backend;
 import io.aitta.storage.rocksdb.Corruption;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import org.apache.pekko.actor.ActorSystem;
 
 /**
- * A node's journal: the database with the binlogs of all its replicas. It is opened before the ActorSystem starts, and
- * closed after the ActorSystem has terminated.
+ * A node's journal: the binlogs of all its replicas. It is opened before the ActorSystem starts, and closed after the
+ * ActorSystem has terminated.
  *
  * <pre>{@code
  * Journal journal = Journal.open(config, metrics, corruption);     // JournalException: the node cannot start, and why
@@ -25,8 +34,9 @@ import java.util.stream.Stream;
  * system.getWhenTerminated().thenRun(journal::close);              // or after awaiting it
  * }</pre>
  *
- * <p>All writes go through one writer; see {@link JournalWriter} for what a success means. Killing the process at any
- * time is safe. Thread-safe.
+ * <p>The binlogs of tables are in segment files, and that of the topology is in H2, where SQL can read its history. Or
+ * all are in H2 or PostgreSQL. A write succeeds only when it is durable. Killing the process at any time is safe.
+ * Thread-safe.
  */
 public final class Journal implements AutoCloseable {
     private static final String INSTANCE = "aitta.journal.instance";
@@ -37,71 +47,94 @@ public final class Journal implements AutoCloseable {
 
     private final String instance = UUID.randomUUID().toString();
     private final Binlogs binlogs = new Binlogs(this);
-    private final JournalEngine tables;
-    /**
-     * The engine for the topology. It is the same as {@link #tables} unless that is in RocksDB, because the topology's
-     * history must be readable with SQL.
-     */
-    private final JournalEngine meta;
+    private final Closer opened;
+    /** Null if all binlogs are in SQL. */
+    private final SegmentJournal segments;
 
-    private Journal(JournalSettings settings, JournalMetrics metrics, Corruption corruption) throws SQLException {
-        var backend = backendOf(settings);
-        var database =
-                switch (backend) {
-                    case ROCKSDB -> new RocksDatabase(settings);
-                    case H2 -> new H2Database(settings);
-                    case POSTGRES -> new PostgresDatabase(settings);
-                };
-        tables = JournalEngine.open(database, settings, metrics, corruption);
-        meta = backend == JournalSettings.Backend.ROCKSDB ? openMeta(settings, metrics, corruption) : tables;
-    }
+    private final SqlJournal sql;
+    private final JournalReaders readers;
 
-    /** Finds the database in which the node's binlogs were first kept. It cannot be changed. */
-    private static JournalSettings.Backend backendOf(JournalSettings settings) {
-        if (settings.backend() == JournalSettings.Backend.POSTGRES) {
-            return settings.backend();
-        }
-        if (RocksDatabase.wasIn(settings.directory())) {
-            return JournalSettings.Backend.ROCKSDB;
-        }
-        return H2Database.wasIn(settings.directory()) ? JournalSettings.Backend.H2 : settings.backend();
-    }
-
-    private JournalEngine openMeta(JournalSettings settings, JournalMetrics metrics, Corruption corruption)
-            throws SQLException {
-        try {
-            return JournalEngine.open(new H2Database(settings), settings, metrics, corruption);
-        } catch (SQLException | RuntimeException e) {
-            tables.close();
-            throw e;
-        }
+    private Journal(Closer opened, SegmentJournal segments, SqlJournal sql, JournalReaders readers) {
+        this.opened = opened;
+        this.segments = segments;
+        this.sql = sql;
+        this.readers = readers;
     }
 
     /**
-     * Opens the journal that {@code aitta.journal} describes, and creates its tables if there are none. Blocks for
-     * about as long as it takes to read the file once.
+     * Opens the journal that {@code aitta.journal} describes, and creates it if there is none. Blocks for about as long
+     * as it takes to read its files once.
      *
      * @param corruption receives the corrupt data that any later read or write finds
      * @throws JournalException if it is corrupt, in use, of another version, not reachable or not writable
      */
     public static Journal open(Config config, JournalMetrics metrics, Corruption corruption) {
-        JournalSettings settings = JournalSettings.from(config);
+        return open(JournalSettings.from(config), metrics, corruption, Segment.Disk.REAL, UnaryOperator.identity());
+    }
+
+    /** Tests inject faults through the last two arguments. */
+    static Journal open(
+            JournalSettings settings,
+            JournalMetrics metrics,
+            Corruption corruption,
+            Segment.Disk disk,
+            UnaryOperator<SqlDatabase> faults) {
+        var opened = Closer.create();
         try {
-            Journal journal = new Journal(settings, metrics, corruption);
+            if (settings.backend() != Backend.POSTGRES) {
+                lock(settings.directory(), opened);
+            }
+            // Segments are created first, so an H2 file without them means that all binlogs are in it.
+            var segments = usesSegments(settings) ? new SegmentJournal(disk, settings, metrics, corruption) : null;
+            opened.register(segments == null ? null : segments::close);
+            var database =
+                    settings.backend() == Backend.POSTGRES ? new PostgresDatabase(settings) : new H2Database(settings);
+            var sql = new SqlJournal(faults.apply(database), settings, metrics, corruption);
+            opened.register(sql::close);
+            var readers = new JournalReaders(settings, corruption);
+            opened.register(readers::close);
+            var journal = new Journal(opened, segments, sql, readers);
             OPEN.put(journal.instance, journal);
             return journal;
-        } catch (SQLException e) {
-            throw new JournalException("the journal cannot be opened: " + e.getMessage(), e);
+        } catch (IOException | SQLException | RuntimeException e) {
+            var failure = e instanceof JournalException explained
+                    ? explained
+                    : new JournalException("the journal cannot be opened: " + (e instanceof SQLException ? e.getMessage() : e), e);
+            try {
+                opened.close();
+            } catch (IOException | RuntimeException also) {
+                failure.addSuppressed(also);
+            }
+            throw failure;
         }
+    }
+
+    private static void lock(Path directory, Closer opened) throws IOException {
+        if (!Files.isDirectory(directory)) {
+            Files.createDirectories(directory, DataDirectory.OF_OWNER);
+            DurableFile.syncDirectory(directory.getParent());
+        }
+        opened.register(FileLocks.lock(
+                directory.resolve("lock"),
+                byThisProcess -> new JournalException("the journal in " + directory
+                        + " is in use by another process; two nodes cannot share a data directory")));
+    }
+
+    /** A node stays with the files in which its binlogs were first kept. */
+    private static boolean usesSegments(JournalSettings settings) {
+        return settings.backend() != Backend.POSTGRES
+                && (SegmentLog.isIn(settings.directory())
+                        || settings.backend() == Backend.SEGMENTS && !H2Database.wasIn(settings.directory()));
     }
 
     /** Whether a file or directory in {@code aitta.journal.dir} is part of a journal. */
     public static boolean isOwnFile(Path file) {
-        return RocksDatabase.isOwnFile(file) || H2Database.isOwnFile(file);
+        return SegmentLog.isOwnFile(file) || H2Database.isOwnFile(file);
     }
 
-    static Journal of(Config system) {
-        Journal journal = system.hasPath(INSTANCE) ? OPEN.get(system.getString(INSTANCE)) : null;
+    static Journal of(ActorSystem system) {
+        Config config = system.settings().config();
+        Journal journal = config.hasPath(INSTANCE) ? OPEN.get(config.getString(INSTANCE)) : null;
         if (journal == null) {
             throw new JournalException(
                     "the ActorSystem was started without an open journal: merge Journal.overrides() into its"
@@ -122,12 +155,12 @@ public final class Journal implements AutoCloseable {
 
     /** The size of the waiting writes in bytes. */
     public long queuedBytes() {
-        return engines().mapToLong(engine -> engine.writer().queuedBytes()).sum();
+        return statuses().mapToLong(JournalEngine.Status::queuedBytes).sum();
     }
 
-    /** The number of writes that wait for the end of the current group commit. */
+    /** The number of writes that wait for a group commit. */
     public int queueDepth() {
-        return engines().mapToInt(engine -> engine.writer().queueDepth()).sum();
+        return statuses().mapToInt(JournalEngine.Status::queueDepth).sum();
     }
 
     /**
@@ -135,53 +168,57 @@ public final class Journal implements AutoCloseable {
      * that a write waits behind others does not count. Never blocks.
      */
     public long busyNanos() {
-        return engines().mapToLong(engine -> engine.writer().busyNanos()).max().orElse(0);
+        return statuses().mapToLong(JournalEngine.Status::busyNanos).max().orElse(0);
     }
 
-    /**
-     * The reason why writes fail; empty if they do not. Never blocks. The journal opens its database again by itself.
-     */
+    /** The reason why writes fail; empty if they do not. Never blocks. The journal recovers by itself. */
     public Optional<String> whyClosed() {
-        return engines().flatMap(engine -> engine.writer().whyClosed().stream()).findFirst();
+        return statuses().flatMap(status -> status.failure().stream()).findFirst();
     }
 
-    /** Frees the space of unneeded binlog entries now, instead of only after further writes. Blocks for seconds. */
+    private Stream<JournalEngine.Status> statuses() {
+        return engines().stream().map(JournalEngine::status);
+    }
+
+    /** Begins to free more of the space of removed rows than is usually worth the writes. Does not block. */
     public void compact() {
-        engines().forEach(engine -> {
-            try {
-                engine.database().compact();
-            } catch (SQLException e) {
-                throw new JournalException("the journal could not be compacted: " + e.getMessage(), e);
-            }
-        });
+        if (segments != null) {
+            segments.writer().onLowSpace();
+        }
     }
 
-    /** All databases of the journal. */
-    Stream<JournalEngine> engines() {
-        return Stream.of(tables, meta).distinct();
+    List<JournalEngine> engines() {
+        return segments == null ? List.of(sql) : List.of(segments, sql);
     }
 
     /** The engine that keeps the binlog of a persistence id. */
     JournalEngine of(String persistenceId) {
-        return persistenceId.endsWith(META) ? meta : tables;
+        return segments == null || persistenceId.endsWith(META) ? sql : segments;
     }
 
-    /**
-     * Does work with the rows of a persistence id on a reader's thread. If the journal has none, the result is
-     * {@code nothing}.
-     */
-    <T> CompletableFuture<T> read(String persistenceId, T nothing, BinlogWork<T> work) {
-        BinlogWork<T> known = (rows, replica) -> replica == ReplicaNumbers.NONE ? nothing : work.on(rows, replica);
-        return of(persistenceId).readers().submit(persistenceId, known);
+    SegmentJournal segments() {
+        if (segments == null) {
+            throw new JournalException("this journal has no segment files; use the plugins of Binlogs.pluginsOf");
+        }
+        return segments;
     }
 
-    /**
-     * Finishes the queued work and closes the databases. Blocks. Idempotent. Call it after the ActorSystem has
-     * terminated.
-     */
+    SqlJournal sql() {
+        return sql;
+    }
+
+    JournalReaders readers() {
+        return readers;
+    }
+
+    /** Finishes the queued work and closes the files. Blocks. Idempotent. Call it after the ActorSystem has terminated. */
     @Override
-    public void close() {
+    public synchronized void close() {
         OPEN.remove(instance);
-        engines().forEach(JournalEngine::close);
+        try {
+            opened.close();
+        } catch (IOException e) {
+            throw new JournalException("closing the journal failed: " + e.getMessage(), e);
+        }
     }
 }

@@ -1,27 +1,28 @@
 package io.aitta.storage.journal;
 
-import io.aitta.node.metrics.JournalMetrics;
-import io.aitta.storage.rocksdb.Corruption;
 import java.sql.SQLException;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
-/** One database of a journal, with the threads that write it and read it. Thread-safe. */
-record JournalEngine(JournalDatabase database, ReplicaNumbers numbers, JournalWriter writer, JournalReaders readers)
-        implements AutoCloseable {
-    /** Opens the database. Blocks for as long as that takes. */
-    static JournalEngine open(
-            JournalDatabase database, JournalSettings settings, JournalMetrics metrics, Corruption corruption)
-            throws SQLException {
-        var numbers = new ReplicaNumbers();
-        return new JournalEngine(
-                database,
-                numbers,
-                new JournalWriter(database, settings, numbers, metrics, corruption),
-                new JournalReaders(database, settings, numbers, corruption));
-    }
+/** A place for binlogs, with what {@link Journal} and {@link Binlogs} need beyond Pekko's plugins. Thread-safe. */
+sealed interface JournalEngine extends AutoCloseable permits SegmentJournal, SqlJournal {
+    /** {@link Journal} explains the components. */
+    record Status(int queueDepth, long queuedBytes, long busyNanos, Optional<String> failure) {}
+
+    Binlogs.Plugins plugins();
+
+    BinlogReader reader();
+
+    CompletableFuture<Void> purge(String persistenceId, long toSequence);
+
+    CompletableFuture<Void> drop(String persistenceId);
+
+    /** May block. */
+    long sizeBytes() throws SQLException;
+
+    /** Never blocks. */
+    Status status();
 
     @Override
-    public void close() {
-        readers.close();
-        writer.close();
-    }
+    void close();
 }

@@ -1,11 +1,16 @@
 package io.aitta.storage.journal;
 
+import com.google.common.base.Throwables;
+import java.nio.file.Path;
+
 /**
  * A request to the journal has failed: its file is corrupt or in use, its disk or database fails, or its queue is full.
  * The message explains the problem and what helps. A write that fails with it may or may not be in the journal.
  */
 public final class JournalException extends RuntimeException {
     private static final long serialVersionUID = 1L;
+    private static final String ADVICE = "Restore the data directory as a whole from a backup, or start the node with an"
+            + " empty data directory and another node id: the other nodes then fill it again";
 
     public JournalException(String message, Throwable cause) {
         super(message, cause);
@@ -13,5 +18,29 @@ public final class JournalException extends RuntimeException {
 
     public JournalException(String message) {
         super(message);
+    }
+
+    static JournalException corrupt(String what, String how, Throwable evidence) {
+        return new JournalException(what + " is corrupt: " + how + ". " + ADVICE, evidence);
+    }
+
+    static JournalException missing(Path file) {
+        return new JournalException(file + " is missing, though the files beside it show that it existed. " + ADVICE);
+    }
+
+    static JournalException otherVersion(String what, int found, int expected) {
+        return new JournalException("the journal's " + what + " are of version " + found
+                + ", this release reads version " + expected + "; start the release that wrote them");
+    }
+
+    static JournalException writeFailed(Throwable cause) {
+        return new JournalException(
+                "the journal could not write: " + rootMessage(cause) + "; whether the write is in it is not known", cause);
+    }
+
+    /** The disk's own error, which H2 wraps in errors of its own. */
+    static String rootMessage(Throwable failure) {
+        Throwable root = Throwables.getRootCause(failure);
+        return root.getMessage() == null ? root.toString() : root.getMessage();
     }
 }

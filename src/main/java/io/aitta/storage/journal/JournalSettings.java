@@ -10,6 +10,7 @@ import java.util.Map;
 record JournalSettings(
         Backend backend,
         Path directory,
+        int segmentBytes,
         int cacheKib,
         int readerThreads,
         int maxQueuedReads,
@@ -21,11 +22,11 @@ record JournalSettings(
         String postgresPassword) {
     private static final int MIB = 1 << 20;
     private static final Map<String, Backend> BACKENDS =
-            Map.of("rocksdb", Backend.ROCKSDB, "h2", Backend.H2, "postgres", Backend.POSTGRES);
+            Map.of("segments", Backend.SEGMENTS, "h2", Backend.H2, "postgres", Backend.POSTGRES);
 
     enum Backend {
-        /** Keeps tables in RocksDB and the topology in H2. */
-        ROCKSDB,
+        /** Keeps tables in segment files and the topology in H2. */
+        SEGMENTS,
         H2,
         POSTGRES
     }
@@ -38,7 +39,7 @@ record JournalSettings(
         var section = ConfigSection.of(root, "aitta.journal");
         var postgres = ConfigSection.of(root, "aitta.journal.postgres");
         String name = section.string("backend");
-        section.require(BACKENDS.containsKey(name), "backend", "rocksdb, h2 or postgres");
+        section.require(BACKENDS.containsKey(name), "backend", "segments, h2 or postgres");
         Backend backend = BACKENDS.get(name);
         String directory = section.string("dir");
         section.require(backend == Backend.POSTGRES || !directory.isBlank(), "dir", "the directory of the journal");
@@ -50,10 +51,11 @@ record JournalSettings(
         return new JournalSettings(
                 backend,
                 Path.of(directory).toAbsolutePath(),
+                section.bytes("segment-size", 4096, 32 * MIB),
                 section.bytes("cache", 1024, 1024 * MIB) / 1024,
                 section.integer("reader-threads", 1, 64),
                 section.integer("max-queued-reads", 1, 1_000_000),
-                section.bytes("group-bytes", 1, 256 * MIB),
+                section.bytes("group-bytes", 1, 16 * MIB),
                 section.bytes("compact-above", 1, Integer.MAX_VALUE),
                 section.duration("reopen-delay", Duration.ofMillis(1), Duration.ofMinutes(1)),
                 url,

@@ -1,18 +1,14 @@
 package io.aitta.storage.journal;
 
-import com.google.common.base.Throwables;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.sql.DriverManager;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
+import java.util.Set;
 
 /**
  * Reads the binlogs of a node that is not running, to look for corruption. It writes nothing. For binlogs in
@@ -26,12 +22,27 @@ public final class OfflineBinlog implements AutoCloseable {
      *
      * @param persistenceId node and partition
      */
-    public record Replica(String persistenceId, int number) {}
+    public record Replica(String persistenceId) {}
+
+    private record H2Reader(Connection connection, Set<String> persistenceIds) implements BinlogReader {
+        @Override
+        public List<EventRow> events(String persistenceId, long from, long to, long maxBytes) throws SQLException {
+            return SqlTables.events(connection, persistenceId, from, to, maxBytes);
+        }
+
+        @Override
+        public Optional<EventRow> newestSnapshot(String persistenceId) throws SQLException {
+            return SqlTables.newestSnapshot(connection, persistenceId);
+        }
+
+        @Override
+        public void close() throws SQLException {
+            connection.close();
+        }
+    }
 
     private final Path directory;
-    private final List<BinlogRows> databases = new ArrayList<>();
-    /** The database of each persistence id. */
-    private final Map<String, BinlogRows> places = new HashMap<>();
+    private final List<BinlogReader> readers = new ArrayList<>();
 
     private OfflineBinlog(Path directory) {
         this.directory = directory;
@@ -39,27 +50,23 @@ public final class OfflineBinlog implements AutoCloseable {
 
     /** Whether there is a binlog in a directory that this class can read. */
     public static boolean isIn(Path directory) {
-        return RocksDatabase.isIn(directory) || Files.exists(h2File(directory));
-    }
-
-    private static Path h2File(Path directory) {
-        return directory.resolve("journal.mv.db");
+        return SegmentLog.isIn(directory) || Files.exists(H2Database.fileIn(directory));
     }
 
     /**
-     * Opens the binlogs in a directory. An H2 file is read completely before that.
+     * Opens the binlogs in a directory. This reads all files completely, and checks their checksums.
      *
      * @param directory the directory of the journal
-     * @throws JournalException if it is corrupt as a whole, or of another version
+     * @throws JournalException if a file is corrupt, or of another version
      */
     public static OfflineBinlog open(Path directory) {
         var binlog = new OfflineBinlog(directory);
         try {
-            if (RocksDatabase.isIn(directory)) {
-                binlog.databases.add(RocksDatabase.openOffline(directory));
+            if (SegmentLog.isIn(directory)) {
+                binlog.readers.add(SegmentLog.openReadOnly(directory));
             }
-            if (Files.exists(h2File(directory))) {
-                binlog.databases.add(openH2(directory));
+            if (Files.exists(H2Database.fileIn(directory))) {
+                binlog.readers.add(openH2(directory));
             }
             return binlog;
         } catch (RuntimeException e) {
@@ -68,63 +75,36 @@ public final class OfflineBinlog implements AutoCloseable {
         }
     }
 
-    private static BinlogRows openH2(Path directory) {
-        Path file = h2File(directory);
-        ChecksummedFilePath.register();
+    private static BinlogReader openH2(Path directory) {
+        Path file = H2Database.fileIn(directory);
         try {
             long newest = ChecksummedFile.newestVersion(file);
-            // The database needs a unique name, because H2 identifies databases by name.
-            var rows = new SqlRows(DriverManager.getConnection(
-                    ChecksummedFilePath.jdbcUrl(
-                                    UUID.randomUUID().getMostSignificantBits() >>> 34,
-                                    directory
-                                            .resolve("journal")
-                                            .toAbsolutePath()
-                                            .toString())
-                            + ";ACCESS_MODE_DATA=r;IFEXISTS=TRUE;DB_CLOSE_ON_EXIT=FALSE;TRACE_LEVEL_FILE=0",
-                    "sa",
-                    ""));
+            var connection = H2Database.openReadOnly(directory);
             try {
-                check(rows, file, newest);
-                return rows;
+                long opened = H2Database.storeOf(connection).getCurrentVersion();
+                if (opened < newest) {
+                    throw new JournalException("the journal file " + file + " is corrupt: version " + newest
+                            + " was written to it, and only version " + opened + " can be read");
+                }
+                SqlTables.checkVersion(connection);
+                return new H2Reader(connection, Set.copyOf(SqlTables.persistenceIds(connection)));
             } catch (SQLException | RuntimeException e) {
-                rows.close();
+                connection.close();
                 throw e;
             }
         } catch (IOException | SQLException e) {
             throw new JournalException(
-                    "the journal file " + file + " cannot be read: "
-                            + Throwables.getRootCause(e).getMessage(),
-                    e);
+                    "the journal file " + file + " cannot be read: " + JournalException.rootMessage(e), e);
         }
     }
 
-    private static void check(SqlRows rows, Path file, long newest) throws SQLException {
-        long opened = H2Database.storeOf(rows.connection()).getCurrentVersion();
-        if (opened < newest) {
-            throw new JournalException("the journal file " + file + " is corrupt: version " + newest
-                    + " was written to it, and only version " + opened + " can be read");
-        }
-        SqlDatabase.checkVersion(rows.connection());
-    }
-
-    /**
-     * Returns all replicas in the order of their persistence ids.
-     *
-     * @throws JournalException if they cannot be read
-     */
+    /** Returns all replicas in the order of their persistence ids. */
     public List<Replica> replicas() {
-        return reading("the list of replicas", () -> {
-            var found = new ArrayList<Replica>();
-            for (var rows : databases) {
-                for (var replica : rows.replicas().entrySet()) {
-                    places.put(replica.getKey(), rows);
-                    found.add(new Replica(replica.getKey(), replica.getValue()));
-                }
-            }
-            found.sort(Comparator.comparing(Replica::persistenceId));
-            return found;
-        });
+        return readers.stream()
+                .flatMap(reader -> reader.persistenceIds().stream())
+                .sorted()
+                .map(Replica::new)
+                .toList();
     }
 
     /**
@@ -133,10 +113,11 @@ public final class OfflineBinlog implements AutoCloseable {
      * @throws JournalException if they cannot be read
      */
     public List<EventRow> rows(Replica replica, long from) {
-        return reading("rows of " + replica.persistenceId() + " from " + from, () -> {
-            var rows = places.get(replica.persistenceId());
-            return rows.events(replica.number(), from, Long.MAX_VALUE, BYTES_AT_ONCE);
-        });
+        try {
+            return readerOf(replica).events(replica.persistenceId(), from, Long.MAX_VALUE, BYTES_AT_ONCE);
+        } catch (IOException | SQLException e) {
+            throw unreadable("rows of " + replica.persistenceId() + " from " + from, e);
+        }
     }
 
     /**
@@ -145,31 +126,33 @@ public final class OfflineBinlog implements AutoCloseable {
      * @throws JournalException if it cannot be read
      */
     public Optional<EventRow> checkpoint(Replica replica) {
-        return reading("the checkpoint of " + replica.persistenceId(), () -> places.get(replica.persistenceId())
-                .checkpoint(replica.number(), Long.MAX_VALUE, Long.MAX_VALUE));
-    }
-
-    private interface Reading<T> {
-        T read() throws SQLException;
-    }
-
-    private <T> T reading(String what, Reading<T> reading) {
         try {
-            return reading.read();
-        } catch (SQLException e) {
-            throw new JournalException(
-                    "the journal in " + directory + " is corrupt: " + what + " cannot be read: "
-                            + Throwables.getRootCause(e).getMessage(),
-                    e);
+            return readerOf(replica).newestSnapshot(replica.persistenceId());
+        } catch (IOException | SQLException e) {
+            throw unreadable("the checkpoint of " + replica.persistenceId(), e);
         }
+    }
+
+    private BinlogReader readerOf(Replica replica) {
+        return readers.stream()
+                .filter(reader -> reader.persistenceIds().contains(replica.persistenceId()))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private JournalException unreadable(String what, Exception e) {
+        return new JournalException(
+                "the journal in " + directory + " is corrupt: " + what + " cannot be read: "
+                        + JournalException.rootMessage(e),
+                e);
     }
 
     @Override
     public void close() {
-        for (var rows : databases) {
+        for (var reader : readers) {
             try {
-                rows.close();
-            } catch (SQLException e) {
+                reader.close();
+            } catch (IOException | SQLException e) {
                 throw new JournalException("closing the journal in " + directory + " failed: " + e.getMessage(), e);
             }
         }

@@ -5,15 +5,15 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.Properties;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import java.util.function.Supplier;
+import slick.jdbc.JdbcProfile;
+import slick.jdbc.PostgresProfile$;
 
 /**
  * A PostgreSQL database, which several nodes may share. It syncs with each commit, because this class turns
  * {@code synchronous_commit} on, and it limits its size by itself.
  */
-final class PostgresDatabase extends SqlDatabase {
-    private static final Logger LOG = LoggerFactory.getLogger(PostgresDatabase.class);
+final class PostgresDatabase implements SqlDatabase {
     /** The number of a lock, so that nodes that start at the same time create the tables one after another. */
     private static final long DDL_LOCK = 0x6169747461L;
 
@@ -24,23 +24,25 @@ final class PostgresDatabase extends SqlDatabase {
     }
 
     @Override
-    public BinlogRows openForWriting() throws SQLException {
-        writer = connect();
-        try (Statement statement = writer.createStatement()) {
-            writer.setAutoCommit(false);
-            statement.execute("SET SESSION synchronous_commit TO on");
-            statement.execute("SELECT pg_advisory_xact_lock(" + DDL_LOCK + ")");
-            prepare(writer, "postgres.sql");
-            return new SqlRows(writer);
-        } catch (SQLException | RuntimeException e) {
-            abandon();
-            throw e;
-        }
+    public JdbcProfile profile() {
+        return PostgresProfile$.MODULE$;
     }
 
     @Override
-    public BinlogRows openForReading() throws SQLException {
-        return new SqlRows(connect());
+    public Connection open() throws SQLException {
+        var connection = connect();
+        try {
+            SqlTables.update(connection, "SET SESSION synchronous_commit TO on");
+            connection.setAutoCommit(false);
+            SqlTables.update(connection, "SELECT pg_advisory_xact_lock(" + DDL_LOCK + ")");
+            SqlTables.prepare(connection, "postgres.sql");
+            connection.commit();
+            connection.setAutoCommit(true);
+            return connection;
+        } catch (SQLException | RuntimeException e) {
+            connection.close();
+            throw e;
+        }
     }
 
     private Connection connect() throws SQLException {
@@ -67,34 +69,12 @@ final class PostgresDatabase extends SqlDatabase {
     }
 
     @Override
-    public void sync() {
-        // PostgreSQL syncs with each commit.
-    }
-
-    @Override
-    public long sizeBytes(BinlogRows reader) throws SQLException {
-        try (Statement statement = ((SqlRows) reader).connection().createStatement();
+    public long sizeBytes(Supplier<Connection> source) throws SQLException {
+        try (var connection = source.get();
+                Statement statement = connection.createStatement();
                 ResultSet rows = statement.executeQuery("SELECT pg_database_size(current_database())")) {
             rows.next();
             return rows.getLong(1);
-        }
-    }
-
-    @Override
-    public void abandon() {
-        try {
-            close();
-        } catch (SQLException e) {
-            LOG.warn("closing a failed connection to {} failed too", settings.postgresUrl(), e);
-        }
-    }
-
-    @Override
-    public void close() throws SQLException {
-        var open = writer;
-        writer = null;
-        if (open != null) {
-            open.close();
         }
     }
 }

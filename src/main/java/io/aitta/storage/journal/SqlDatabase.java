@@ -1,65 +1,42 @@
 package io.aitta.storage.journal;
 
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
-import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
+import java.util.function.Supplier;
+import slick.jdbc.JdbcProfile;
 
-/** The common part of the journal's SQL databases: their tables, and the one connection that writes. */
-abstract class SqlDatabase implements JournalDatabase {
-    /** Null while the database is not open for writing. */
-    Connection writer;
+/** What differs between the SQL databases of a journal. {@link SqlSource} lets one thread at a time use it. */
+interface SqlDatabase {
+    JdbcProfile profile();
 
-    @Override
-    public final void commit() throws SQLException {
-        writer.commit();
+    /**
+     * Creates or checks the database, and connects to it in auto-commit mode. After {@link #abandon}, this opens it again.
+     *
+     * @throws JournalException if the database is corrupt, in use, or of another version
+     */
+    Connection open() throws SQLException;
+
+    /** Makes all earlier commits durable before it returns. */
+    default void sync(Connection connection) throws SQLException {}
+
+    /**
+     * Does a small piece of maintenance that limits the database's size.
+     *
+     * @return whether there is more to do
+     */
+    default boolean tidy(Connection connection) throws SQLException {
+        return false;
     }
 
-    @Override
-    public final void rollback() throws SQLException {
-        writer.rollback();
+    /** Any thread may call this. It borrows the connection only if it needs it. */
+    long sizeBytes(Supplier<Connection> source) throws SQLException;
+
+    /** Releases the database after a failure, and leaves it in the state in which a crash would leave it. */
+    default void abandon(Connection connection) throws SQLException {
+        connection.close();
     }
 
-    /** Creates missing tables, rejects tables of another version, and commits. */
-    static void prepare(Connection writer, String ddlResource) throws SQLException {
-        try (Statement statement = writer.createStatement()) {
-            for (String sql : read(ddlResource).split(";")) {
-                if (!sql.isBlank()) {
-                    statement.execute(sql);
-                }
-            }
-            try (ResultSet rows = statement.executeQuery("SELECT schema_version FROM aitta_journal")) {
-                if (!rows.next()) {
-                    writer.createStatement().execute("INSERT INTO aitta_journal VALUES (" + SCHEMA_VERSION + ", 0)");
-                }
-            }
-            checkVersion(writer);
-            // This is also a test write, which fails if the database can only be read.
-            statement.execute("UPDATE aitta_journal SET opened = opened + 1");
-        }
-        writer.commit();
-    }
-
-    /** @throws JournalException if the tables are of another version */
-    static void checkVersion(Connection connection) throws SQLException {
-        try (Statement statement = connection.createStatement();
-                ResultSet rows = statement.executeQuery("SELECT schema_version FROM aitta_journal")) {
-            int version = rows.next() ? rows.getInt(1) : 0;
-            if (version != SCHEMA_VERSION) {
-                throw new JournalException("the journal's tables are of version " + version
-                        + ", this release reads version " + SCHEMA_VERSION + "; start the release that wrote them");
-            }
-        }
-    }
-
-    private static String read(String resource) {
-        try (var in = SqlDatabase.class.getResourceAsStream(resource)) {
-            return new String(in.readAllBytes(), StandardCharsets.UTF_8).replaceAll("(?m)^\\s*--.*$", "");
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    default void close(Connection connection) throws SQLException {
+        connection.close();
     }
 }

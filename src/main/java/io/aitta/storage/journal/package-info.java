@@ -1,6 +1,5 @@
 /**
- * The binlogs of a node's replicas: a Pekko Persistence journal with group commit, on RocksDB, H2 or PostgreSQL. Start
- * with {@link io.aitta.storage.journal.Journal}, then {@code JournalWriter} for the write path. Each backend implements
- * {@code JournalDatabase} and {@code BinlogRows}.
+ * The binlogs of a node's replicas, in Pekko Persistence. Start with {@link io.aitta.storage.journal.Journal}. It has
+ * two engines: {@code SegmentJournal} is behind our own plugins, and {@code SqlJournal} behind Pekko Persistence JDBC.
  */
 package io.aitta.storage.journal;

@@ -1,32 +1,31 @@
--- One row: the version of the tables, and how often the journal was opened.
-CREATE TABLE IF NOT EXISTS aitta_journal (
-    schema_version INT NOT NULL,
-    opened BIGINT NOT NULL
-);
-
--- The number that stands for a persistence id in row keys. deleted_to is always 0.
-CREATE TABLE IF NOT EXISTS aitta_replica (
-    replica INT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    persistence_id VARCHAR(255) NOT NULL UNIQUE,
-    deleted_to BIGINT NOT NULL
-);
-
--- row_key: replica * 2^40 + sequence number.
-
-CREATE TABLE IF NOT EXISTS aitta_event (
-    row_key BIGINT PRIMARY KEY,
-    writer VARCHAR(64) NOT NULL,
-    written_at BIGINT NOT NULL,
+-- The tables of Pekko Persistence JDBC, without the table and the index that only queries by tag need. Payloads have the
+-- limit that they have in the other backends.
+CREATE TABLE IF NOT EXISTS event_journal (
+    ordering BIGSERIAL,
+    deleted BOOLEAN DEFAULT FALSE NOT NULL,
+    persistence_id VARCHAR(255) NOT NULL,
+    sequence_number BIGINT NOT NULL,
+    writer VARCHAR(255) NOT NULL,
+    write_timestamp BIGINT NOT NULL,
     adapter_manifest VARCHAR(255) NOT NULL,
-    ser_id INT NOT NULL,
-    ser_manifest VARCHAR(255) NOT NULL,
-    payload BYTEA NOT NULL
+    event_payload BYTEA NOT NULL CHECK (OCTET_LENGTH(event_payload) <= 2000000),
+    event_ser_id INTEGER NOT NULL,
+    event_ser_manifest VARCHAR(255) NOT NULL,
+    meta_payload BYTEA,
+    meta_ser_id INTEGER,
+    meta_ser_manifest VARCHAR(255),
+    PRIMARY KEY (persistence_id, sequence_number)
 );
 
-CREATE TABLE IF NOT EXISTS aitta_snapshot (
-    row_key BIGINT PRIMARY KEY,
-    written_at BIGINT NOT NULL,
-    ser_id INT NOT NULL,
-    ser_manifest VARCHAR(255) NOT NULL,
-    payload BYTEA NOT NULL
+CREATE TABLE IF NOT EXISTS snapshot (
+    persistence_id VARCHAR(255) NOT NULL,
+    sequence_number BIGINT NOT NULL,
+    created BIGINT NOT NULL,
+    snapshot_ser_id INTEGER NOT NULL,
+    snapshot_ser_manifest VARCHAR(255) NOT NULL,
+    snapshot_payload BYTEA NOT NULL CHECK (OCTET_LENGTH(snapshot_payload) <= 2000000),
+    meta_ser_id INTEGER,
+    meta_ser_manifest VARCHAR(255),
+    meta_payload BYTEA,
+    PRIMARY KEY (persistence_id, sequence_number)
 );

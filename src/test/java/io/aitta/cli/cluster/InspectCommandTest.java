@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 class InspectCommandTest {
     private static final NodeId N1 = new NodeId("n1");
     private static final PartitionId P = new PartitionId("users", 3, 0);
+    private static final String SEGMENT = "segments/0000000000000001.log";
     private static final String ID = "n1|users@3/0";
 
     @TempDir
@@ -80,18 +81,35 @@ class InspectCommandTest {
         return shell.run(words.toArray(String[]::new));
     }
 
+    private byte[][] journalFiles() throws Exception {
+        return new byte[][] {
+            Files.readAllBytes(journal.resolve("journal.mv.db")),
+            Files.readAllBytes(journal.resolve("segments.manifest")),
+            Files.readAllBytes(journal.resolve(SEGMENT))
+        };
+    }
+
+    @Test
+    void aCorruptSegmentIsNamed() throws Exception {
+        var bytes = Files.readAllBytes(journal.resolve(SEGMENT));
+        bytes[300] ^= 1;
+        Files.write(journal.resolve(SEGMENT), bytes);
+        var result = binlog();
+        assertThat(result.status()).isEqualTo(1);
+        assertThat(result.out()).contains("corrupt: binlog: ", "checksum mismatch at byte ", SEGMENT);
+        assertThat(result.err()).isEmpty();
+    }
+
     @Test
     void intactDataIsReportedAsSound() throws Exception {
-        var before = Files.readAllBytes(journal.resolve("journal.mv.db"));
+        var before = journalFiles();
         var binlog = binlog();
         assertThat(binlog.out())
                 .contains("users@3/0     7")
                 .contains("1..5     1        5")
                 .endsWith("sound: 1 binlogs\n");
         assertThat(binlog.status()).isZero();
-        assertThat(Files.readAllBytes(journal.resolve("journal.mv.db")))
-                .as("nothing is written")
-                .isEqualTo(before);
+        assertThat(journalFiles()).as("nothing is written").isDeepEqualTo(before);
         var store = shell.run("inspect", "store", dir.toString());
         assertThat(store.out()).contains("users@3/0        5").endsWith("sound: 1 replicas\n");
         assertThat(store.status()).isZero();

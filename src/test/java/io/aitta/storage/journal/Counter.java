@@ -20,12 +20,25 @@ final class Counter extends EventSourcedBehavior<Counter.Command, byte[], Long> 
 
     record Stop() implements Command {}
 
-    private Counter(String id) {
+    private final Binlogs.Plugins plugins;
+
+    private Counter(String id, Binlogs.Plugins plugins) {
         super(PersistenceId.ofUniqueId(id));
+        this.plugins = plugins;
     }
 
-    static Behavior<Command> of(String id) {
-        return new Counter(id);
+    static Behavior<Command> of(Journal journal, String id) {
+        return new Counter(id, journal.binlogs().pluginsOf(id));
+    }
+
+    @Override
+    public String journalPluginId() {
+        return plugins.journal();
+    }
+
+    @Override
+    public String snapshotPluginId() {
+        return plugins.snapshotStore();
     }
 
     @Override

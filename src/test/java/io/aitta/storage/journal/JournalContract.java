@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -14,9 +15,9 @@ import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
-import org.apache.pekko.persistence.DeleteMessagesFailure;
-import org.apache.pekko.persistence.JournalProtocol;
 import org.apache.pekko.persistence.Persistence;
+import org.apache.pekko.persistence.SnapshotProtocol;
+import org.apache.pekko.persistence.SnapshotSelectionCriteria;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -56,7 +57,7 @@ abstract class JournalContract {
 
     private long add(String id, int events, int bytes) {
         TestProbe<Long> probe = kit.createTestProbe();
-        ActorRef<Counter.Command> counter = kit.spawn(Counter.of(id));
+        ActorRef<Counter.Command> counter = kit.spawn(Counter.of(journal, id));
         counter.tell(new Counter.Add(events, bytes, probe.ref()));
         long response = probe.receiveMessage(java.time.Duration.ofSeconds(20));
         counter.tell(new Counter.Stop());
@@ -95,7 +96,7 @@ abstract class JournalContract {
     void aPurgedBinlogContinuesWhereItWasAfterARestart() {
         add("a", 600, 10);
         add("b", 5, 10);
-        assertThat(Rig.await(journal.binlogs().purge("a", 590))).isEqualTo(590);
+        Rig.await(journal.binlogs().purge("a", 590));
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).first().isEqualTo(591L);
         assertThat(Rig.rows(journal, "a")).hasSize(10).allMatch(row -> row.payload().length == 10);
         assertThat(Rig.rows(journal, "b")).hasSize(5);
@@ -110,44 +111,64 @@ abstract class JournalContract {
         Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE));
         assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(40L);
         assertThat(snapshots("a")).containsExactly(40L);
-        assertThat(Rig.read(journal, "a", BinlogRows::newest)).isEqualTo(40);
-        assertThat(Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE))).isZero();
-        assertThat(Rig.await(journal.binlogs().purge("nobody", 7))).isZero();
+        Rig.await(journal.binlogs().purge("a", Long.MAX_VALUE));
+        Rig.await(journal.binlogs().purge("nobody", 7));
+        assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(40L);
+        assertThat(journal.binlogs().persistenceIds()).containsExactly("a");
     }
 
+    /** The sequence numbers of all snapshots, the newest first. */
     private List<Long> snapshots(String id) {
-        return Rig.read(journal, id, (rows, replica) -> {
-            var found = new ArrayList<Long>();
-            var next = rows.checkpoint(replica, Long.MAX_VALUE, Long.MAX_VALUE);
-            while (next.isPresent()) {
-                found.add(next.get().sequenceNumber());
-                next = rows.checkpoint(replica, next.get().sequenceNumber() - 1, Long.MAX_VALUE);
+        var store = Persistence.get(kit.system())
+                .snapshotStoreFor(journal.binlogs().pluginsOf(id).snapshotStore(), ConfigFactory.empty());
+        var probe = kit.<SnapshotProtocol.LoadSnapshotResult>createTestProbe();
+        var found = new ArrayList<Long>();
+        while (true) {
+            long max = found.isEmpty() ? Long.MAX_VALUE : found.get(found.size() - 1) - 1;
+            store.tell(
+                    new SnapshotProtocol.LoadSnapshot(id, SnapshotSelectionCriteria.latest(), max),
+                    Adapter.toClassic(probe.ref()));
+            var next = probe.receiveMessage(java.time.Duration.ofSeconds(20)).snapshot();
+            if (next.isEmpty()) {
+                return found;
             }
-            return found;
-        });
+            found.add(next.get().metadata().sequenceNr());
+        }
+    }
+
+    /** Blocks all writes and removals until it is closed. */
+    private AutoCloseable stall() {
+        return journal.of("a") instanceof SqlJournal sql ? sql.createConnection() : new StalledDisk(journal, "a");
     }
 
     @Test
-    void aDeletionThroughPekkoIsRejectedAndRemovesNothing() {
-        add("a", 3, 10);
-        var probe = kit.<DeleteMessagesFailure>createTestProbe();
-        Persistence.get(kit.system())
-                .journalFor("", ConfigFactory.empty())
-                .tell(new JournalProtocol.DeleteMessagesTo("a", 2, Adapter.toClassic(probe.ref())), null);
-        assertThat(probe.receiveMessage().cause()).hasMessageContaining("use Binlogs.purge");
-        assertThat(sequenceNumbers("a", 1, 1000, 1 << 20)).containsExactly(1L, 2L, 3L);
+    void aDropAlsoRemovesTheLastWriteOfTheStoppedActor() throws Exception {
+        CompletionStage<Void> written;
+        CompletionStage<Void> dropped;
+        try (var stalled = stall()) {
+            // In SQL, the write of "a" then waits in the plugin for the transaction of "b".
+            Rig.write(journal, "b", 1, new byte[10]);
+            kit.createTestProbe().expectNoMessage(java.time.Duration.ofMillis(100));
+            written = Rig.write(journal, "a", 1, new byte[10]);
+            dropped = journal.binlogs().drop("a");
+        }
+        Rig.await(written);
+        Rig.await(dropped);
+        assertThat(Rig.rows(journal, "a")).isEmpty();
     }
 
     @Test
-    void anActorThatStartsDuringTheLastWriteOfItsPredecessorWaitsForIt() {
+    void anActorThatStartsDuringTheLastWriteOfItsPredecessorWaitsForIt() throws Exception {
         add("a", 1, 10);
         TestProbe<Long> probe = kit.createTestProbe();
-        ActorRef<Counter.Command> killed = kit.spawn(Counter.of("a"));
-        try (var disk = new StalledDisk(journal, "a")) {
+        ActorRef<Counter.Command> killed = kit.spawn(Counter.of(journal, "a"));
+        killed.tell(new Counter.Get(probe.ref()));
+        probe.expectMessage(java.time.Duration.ofSeconds(20), 1L);
+        try (var stalled = stall()) {
             killed.tell(new Counter.Add(1, 10, probe.ref()));
             probe.awaitAssert(() -> assertThat(journal.queuedBytes()).isPositive());
             kit.stop(killed);
-            kit.spawn(Counter.of("a")).tell(new Counter.Get(probe.ref()));
+            kit.spawn(Counter.of(journal, "a")).tell(new Counter.Get(probe.ref()));
             probe.expectNoMessage();
         }
         assertThat(probe.receiveMessage(java.time.Duration.ofSeconds(20))).isEqualTo(2);
@@ -157,7 +178,9 @@ abstract class JournalContract {
     void aDroppedReplicaIsAsIfItHadNeverBeen() {
         add("a", 300, 10);
         add("b", 2, 10);
-        assertThat(Rig.await(journal.binlogs().drop("a"))).isEqualTo(300);
+        Rig.await(journal.binlogs().drop("a"));
+        assertThat(Rig.rows(journal, "a")).isEmpty();
+        assertThat(snapshots("a")).isEmpty();
         assertThat(journal.binlogs().persistenceIds()).contains("b").doesNotContain("a");
         assertThat(add("a", 1, 10)).isEqualTo(1);
         restart();
@@ -166,47 +189,43 @@ abstract class JournalContract {
     }
 
     @Test
-    void aRowOfTheLargestSizeFitsAndOneThatIsLargerIsRejectedWithItsSize() {
+    void aRowOfTheLargestSizeFitsAndOneThatIsLargerIsRejected() {
         add("a", 1, EventRow.MAX_PAYLOAD);
         assertThat(Rig.rows(journal, "a"))
                 .extracting(row -> row.payload().length)
                 .containsExactly(EventRow.MAX_PAYLOAD);
         assertThatThrownBy(() -> Rig.await(Rig.write(journal, "a", 2, new byte[EventRow.MAX_PAYLOAD + 1])))
-                .isInstanceOf(JournalException.class)
-                .hasMessageContaining("1000001 bytes")
-                .hasMessageContaining("at most 1000000");
+                .isNotNull();
+        assertThat(journal.whyClosed()).isEmpty();
+        assertThat(add("a", 1, 10)).isEqualTo(2);
     }
 
     @Test
-    void oneBadRowFailsAloneThoughItWasWrittenWithOthers() {
+    void aRowIsNeverOverwritten() {
         Rig.await(Rig.write(journal, "a", 1, new byte[10]));
-        List<CompletionStage<Void>> good = new ArrayList<>();
-        List<CompletionStage<Void>> bad = new ArrayList<>();
-        for (int i = 1; i <= 200; i++) {
-            good.add(Rig.write(journal, "good-" + i % 10, (i + 9) / 10, new byte[10]));
-            bad.add(Rig.write(journal, "a", 1, new byte[10]));
-        }
-        good.forEach(Rig::await);
-        bad.forEach(write -> assertThatThrownBy(() -> Rig.await(write)).isNotNull());
-        assertThat(Rig.rows(journal, "a")).hasSize(1);
-        assertThat(Rig.rows(journal, "good-3")).hasSize(20);
+        assertThatThrownBy(() -> Rig.await(Rig.write(journal, "a", 1, new byte[20]))).isNotNull();
+        assertThat(journal.whyClosed()).isEmpty();
+        assertThat(Rig.rows(journal, "a")).extracting(row -> row.payload().length).containsExactly(10);
     }
 
     /** Each replica always has one write in progress, and purges all but its newest row after every five. */
     @Test
-    void purgingKeepsUpWithWriting() {
+    void purgingKeepsUpWithWriting() throws Exception {
         var ids = IntStream.range(0, 16).mapToObj(i -> "r" + i).toList();
         var payload = new byte[100_000];
         ids.stream().map(id -> writeAndPurge(id, 1, 60, payload)).toList().forEach(Rig::await);
-        try (var disk = new StalledDisk(journal, "r0")) {
-            assertThat(ids).allSatisfy(id -> assertThat(Rig.rows(journal, id).size())
-                    .as("rows left of 60")
-                    .isLessThanOrEqualTo(20));
+        try (var stalled = stall()) {
+            for (var id : ids) {
+                var left = stalled instanceof Connection sql
+                        ? SqlTables.events(sql, id, 0, Long.MAX_VALUE, Long.MAX_VALUE)
+                        : Rig.rows(journal, id);
+                assertThat(left.size()).as("rows left of 60").isLessThanOrEqualTo(20);
+            }
         }
     }
 
     @Test
-    void aPurgeThatStillWaitsLeavesTheNextReplicaOfThePartitionAlone() {
+    void aPurgeThatStillWaitsLeavesTheNextReplicaOfThePartitionAlone() throws Exception {
         var binlogs = journal.binlogs();
         var others = IntStream.range(0, 30).mapToObj(i -> "r" + i).toList();
         for (int row = 1; row <= 10; row++) {
@@ -215,14 +234,13 @@ abstract class JournalContract {
             }
             Rig.await(Rig.write(journal, "a", row, new byte[10]));
         }
-        CompletionStage<Long> waiting;
+        CompletionStage<Void> waiting;
         CompletionStage<Void> begunAnew;
-        try (var disk = new StalledDisk(journal, "a")) {
+        try (var stalled = stall()) {
             others.forEach(id -> binlogs.purge(id, 5));
             waiting = binlogs.purge("a", 5);
             begunAnew = Rig.write(journal, "r0", 11, new byte[10])
                     .thenCompose(written -> {
-                        // With a second purge, the removal need not wait for its turn.
                         binlogs.purge("a", 8);
                         return binlogs.drop("a");
                     })

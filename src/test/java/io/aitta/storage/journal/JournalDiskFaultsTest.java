@@ -50,7 +50,7 @@ class JournalDiskFaultsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"rocksdb", "h2"})
+    @ValueSource(strings = {"segments", "h2"})
     void everyAcknowledgedRowSurvivesPowerCuts(String backend) throws Exception {
         for (int cut = 0; cut < 3; cut++) {
             assertThat(rowsLostInPowerCut(backend, method -> true)).isEmpty();
@@ -59,20 +59,22 @@ class JournalDiskFaultsTest {
 
     /** The planted bug: this shows that a power cut of {@link LoopDisk} finds a missing fsync. */
     @ParameterizedTest
-    @ValueSource(strings = {"rocksdb", "h2"})
+    @ValueSource(strings = {"segments", "h2"})
     void withoutFsyncAPowerCutLosesAcknowledgedRows(String backend) throws Exception {
+        // The files themselves must survive.
+        Rig.open(config(backend)).close();
         assertThat(rowsLostInPowerCut(backend, method -> !method.equals("sync")))
                 .isNotEmpty();
     }
 
     private Set<Long> rowsLostInPowerCut(String backend, Rig.Interceptor interceptor) throws Exception {
-        try (var engine = Rig.openIntercepted(config(backend), interceptor)) {
+        try (var journal = Rig.openIntercepted(config(backend), interceptor)) {
             for (int i = 0; i < 50; i++) {
-                write(engine, random.nextInt(20_000));
+                write(journal, random.nextInt(20_000));
             }
             // Before the database is closed, which might sync it.
             disk.fail();
-            assertThatThrownBy(() -> write(engine, 100)).isInstanceOf(JournalException.class);
+            assertThatThrownBy(() -> write(journal, 100)).isInstanceOf(JournalException.class);
         }
         disk.remount();
         try (var journal = Rig.open(config(backend))) {
@@ -80,13 +82,13 @@ class JournalDiskFaultsTest {
         }
     }
 
-    /** More than once, because the readers' connections from before a failure must not affect the reopened database. */
+    /** More than once, because connections from before a failure must not affect the reopened database. */
     @ParameterizedTest
-    @ValueSource(strings = {"rocksdb", "h2"})
+    @ValueSource(strings = {"segments", "h2"})
     void aFullDiskFailsWritesAndTheJournalReopensByItselfWhenThereIsSpace(String backend) {
         try (var journal = Rig.open(config(backend))) {
             for (int round = 0; round < 3; round++) {
-                write(journal.of(ID), 300);
+                write(journal, 300);
                 assertThat(journal.whyClosed()).isEmpty();
                 assertThat(lostRows(journal)).isEmpty();
 
@@ -96,18 +98,18 @@ class JournalDiskFaultsTest {
 
                 disk.releaseSpace();
                 // Nobody writes, because replicas begin by reading after a failure.
-                awaitReadable(journal);
+                awaitOpen(journal);
             }
-            write(journal.of(ID), 300);
+            write(journal, 300);
             assertThat(lostRows(journal)).isEmpty();
         }
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"rocksdb", "h2"})
+    @ValueSource(strings = {"segments", "h2"})
     void aFullDiskAtStartupIsNotReportedAsCorruptionAndLosesNothing(String backend) {
         try (var journal = Rig.open(config(backend))) {
-            write(journal.of(ID), 300);
+            write(journal, 300);
             disk.fill();
             writeUntilTheDiskIsFull(journal);
         }
@@ -118,7 +120,7 @@ class JournalDiskFaultsTest {
                 .matches(failure -> Corruption.evidenceIn(failure).isEmpty());
         disk.releaseSpace();
         try (var journal = Rig.open(config(backend))) {
-            write(journal.of(ID), 300);
+            write(journal, 300);
             assertThat(lostRows(journal)).isEmpty();
         }
     }
@@ -127,35 +129,30 @@ class JournalDiskFaultsTest {
         return Rig.config(backend, disk.path().resolve("journal"));
     }
 
-    private void write(JournalEngine engine, int bytes) {
+    private void write(Journal journal, int bytes) {
         long sequenceNumber = next++;
         byte[] incompressible = new byte[bytes];
         random.nextBytes(incompressible);
-        Rig.await(Rig.write(engine, ID, sequenceNumber, incompressible));
+        Rig.await(Rig.write(journal, ID, sequenceNumber, incompressible));
         acknowledged.add(sequenceNumber);
     }
 
-    /** The first writes may succeed: RocksDB preallocates its write-ahead log, and H2 reuses gaps in its file. */
+    /** The first writes may succeed: segments are preallocated, and H2 reuses gaps in its file. */
     private void writeUntilTheDiskIsFull(Journal journal) {
         assertThatThrownBy(() -> {
                     for (long bytes = 0; bytes < DISK_MEBIBYTES << 20; bytes += LARGE_ROW_BYTES) {
-                        write(journal.of(ID), LARGE_ROW_BYTES);
+                        write(journal, LARGE_ROW_BYTES);
                     }
                 })
                 .isInstanceOf(JournalException.class)
                 .hasMessageContainingAll("No space left on device", "whether the write is in it is not known");
     }
 
-    private static void awaitReadable(Journal journal) {
+    private static void awaitOpen(Journal journal) {
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
-        while (true) {
-            try {
-                Rig.read(journal, ID, (rows, replica) -> rows.events(replica, 0, 1, 1));
-                return;
-            } catch (JournalException notOpen) {
-                assertThat(System.nanoTime()).as(notOpen.getMessage()).isLessThan(until);
-                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
-            }
+        while (journal.whyClosed().isPresent()) {
+            assertThat(System.nanoTime()).as(journal.whyClosed().toString()).isLessThan(until);
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
         }
     }
 

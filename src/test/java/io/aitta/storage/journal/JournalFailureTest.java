@@ -3,9 +3,9 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.io.NotSerializableException;
 import java.nio.file.Path;
-import java.sql.SQLException;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -19,6 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -36,7 +37,7 @@ class JournalFailureTest {
 
     @BeforeEach
     void open() {
-        journal = Rig.open(Rig.rocks(directory));
+        journal = Rig.open(Rig.segments(directory));
     }
 
     @AfterEach
@@ -48,28 +49,30 @@ class JournalFailureTest {
      * The kernel may drop the pages that it failed to write, so a second fsync of the same open file proves nothing.
      */
     @ParameterizedTest
-    @ValueSource(strings = {"rocksdb", "h2"})
-    void afterAFailedFsyncNothingIsAcknowledgedUntilTheDatabaseWasReopened(String backend) throws Exception {
+    @ValueSource(strings = {"segments", "h2"})
+    void afterAFailedFsyncNothingIsAcknowledgedUntilItsDataWasDiscardedOrTheDatabaseReopened(String backend) throws Exception {
         var config = Rig.config(backend, directory.resolve("other"));
         var failNextFsync = new AtomicBoolean();
         var mustReopen = new AtomicBoolean();
         Rig.Interceptor interceptor = method -> {
-            if (method.equals("sync") && failNextFsync.getAndSet(false)) {
+            // The fsyncs of H2's maintenance are not meant.
+            boolean isOfWrite = !Thread.currentThread().getName().equals("aitta-journal-sql");
+            if (method.equals("sync") && isOfWrite && failNextFsync.getAndSet(false)) {
                 mustReopen.set(true);
-                throw new SQLException("Input/output error");
+                throw new IOException("Input/output error");
             }
-            if (method.equals("openForWriting")) {
+            if (method.equals("truncate") || method.equals("open")) {
                 mustReopen.set(false);
             }
             return true;
         };
-        try (var engine = Rig.openIntercepted(config, interceptor)) {
-            writeUntilAcknowledged(engine);
+        try (var target = Rig.openIntercepted(config, interceptor)) {
+            writeUntilAcknowledged(target);
             failNextFsync.set(true);
-            assertThatThrownBy(() -> Rig.await(write(engine)))
+            assertThatThrownBy(() -> Rig.await(write(target)))
                     .isInstanceOf(JournalException.class)
                     .hasMessageContainingAll("Input/output error", "whether the write is in it is not known");
-            writeUntilAcknowledged(engine);
+            writeUntilAcknowledged(target);
             assertThat(mustReopen).isFalse();
         }
         try (var reopened = Rig.open(config)) {
@@ -81,7 +84,7 @@ class JournalFailureTest {
     void aReadThatThrowsAnUndeclaredExceptionFailsItsFuture() {
         writeSome(1);
         assertAllThere();
-        var read = journal.read("a", 0, (rows, replica) -> throwUndeclared(new NotSerializableException("an event")));
+        var read = journal.readers().submit(() -> throwUndeclared(new NotSerializableException("an event")));
         assertThatThrownBy(() -> read.get(20, TimeUnit.SECONDS)).hasRootCauseInstanceOf(NotSerializableException.class);
         assertAllThere();
     }
@@ -89,7 +92,7 @@ class JournalFailureTest {
     @Test
     void aReadThatThrowsAnErrorFailsItsFuture() {
         writeSome(1);
-        var read = journal.read("a", 0, (rows, replica) -> {
+        var read = journal.readers().submit(() -> {
             throw new NoClassDefFoundError("a class whose file was replaced");
         });
         assertThatThrownBy(() -> read.get(20, TimeUnit.SECONDS)).hasRootCauseInstanceOf(NoClassDefFoundError.class);
@@ -97,19 +100,20 @@ class JournalFailureTest {
     }
 
     /** Nobody would start the writer's thread again, and all replicas of the node would wait for it. */
-    @Test
-    void theWriterOutlivesAnErrorWhileItTidiesUpOrOpensTheDatabase() throws Exception {
-        var errors = new LinkedBlockingQueue<>(List.of("tidy", "openForWriting"));
+    @ParameterizedTest
+    @CsvSource({"segments, write, truncate", "h2, tidy, open"})
+    void theJournalOutlivesAnErrorWhileItWorksOrRecovers(String backend, String working, String recovering) {
+        var errors = new LinkedBlockingQueue<>(List.of(working, recovering));
         Rig.Interceptor interceptor = method -> {
             if (begun && method.equals(errors.peek())) {
                 throw new NoClassDefFoundError(errors.remove());
             }
             return true;
         };
-        try (var engine = Rig.openIntercepted(Rig.rocks(directory.resolve("other")), interceptor)) {
+        try (var target = Rig.openIntercepted(Rig.config(backend, directory.resolve("other")), interceptor)) {
             begun = true;
             while (!errors.isEmpty() || acknowledged.size() < 2) {
-                writeUntilAcknowledged(engine);
+                writeUntilAcknowledged(target);
             }
         }
     }
@@ -134,7 +138,7 @@ class JournalFailureTest {
         awaitBusy(0);
         CompletableFuture<Void> queued;
         try (var disk = new StalledDisk(journal, "a")) {
-            queued = write(journal.of("a"));
+            queued = write(journal);
             awaitBusy(100);
             assertThat(journal.whyClosed()).isEmpty();
             assertThat(queued).isNotDone();
@@ -145,6 +149,23 @@ class JournalFailureTest {
         assertAllThere();
     }
 
+    @Test
+    void aDatabaseThatHangsIsReportedToo() {
+        var hang = new CompletableFuture<Boolean>();
+        journal.close();
+        journal = Rig.openIntercepted(
+                Rig.h2(directory.resolve("other")), method -> !begun || !method.equals("sync") || hang.join());
+        begun = true;
+        try {
+            var queued = write(journal);
+            awaitBusy(100);
+            assertThat(queued).isNotDone();
+        } finally {
+            hang.complete(true);
+        }
+        awaitBusy(0);
+    }
+
     private void awaitBusy(int millis) {
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
         while (millis == 0 ? journal.busyNanos() > 0 : journal.busyNanos() < TimeUnit.MILLISECONDS.toNanos(millis)) {
@@ -153,24 +174,24 @@ class JournalFailureTest {
         }
     }
 
-    private CompletableFuture<Void> write(JournalEngine engine) {
+    private CompletableFuture<Void> write(Journal target) {
         long n = next++;
-        return Rig.write(engine, "a", n, new byte[300])
+        return Rig.write(target, "a", n, new byte[300])
                 .thenRun(() -> acknowledged.add(n))
                 .toCompletableFuture();
     }
 
     private void writeSome(int rows) {
         for (int i = 0; i < rows; i++) {
-            Rig.await(write(journal.of("a")));
+            Rig.await(write(journal));
         }
     }
 
-    private void writeUntilAcknowledged(JournalEngine engine) {
+    private void writeUntilAcknowledged(Journal target) {
         long until = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
         while (true) {
             try {
-                Rig.await(write(engine));
+                Rig.await(write(target));
                 return;
             } catch (JournalException e) {
                 assertThat(System.nanoTime())

@@ -6,7 +6,6 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.node.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.nio.file.Path;
-import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -49,7 +48,7 @@ class JournalPowerCutTest {
     void everyAcknowledgedRowSurvivesPowerCuts(long seed, double survivors) throws Exception {
         Random random = new Random(seed);
         for (int cut = 0; cut < CUTS; cut++) {
-            JournalEngine journal = open();
+            Journal journal = open();
             verify(journal);
             if (random.nextBoolean()) {
                 PowerCutFilePath.cutAtForce(
@@ -59,21 +58,25 @@ class JournalPowerCutTest {
             PowerCutFilePath.cut(directory.toString(), survivors, random);
             journal.close();
         }
-        try (JournalEngine journal = open()) {
+        try (Journal journal = open()) {
             verify(journal);
         }
         assertThat(acknowledgements).as("seed %d", seed).hasValueGreaterThan(CUTS * 10);
     }
 
-    private JournalEngine open() throws SQLException {
+    private Journal open() {
         // Compaction begins early, so that some power cuts happen while it moves chunks.
         var settings = JournalSettings.from(ConfigFactory.parseMap(Map.of("aitta.journal.compact-above", "64 KiB"))
                 .withFallback(Rig.h2(directory)));
-        return JournalEngine.open(
-                new H2Database(settings, "powercut:"), settings, JournalMetrics.none(), new Corruption());
+        return Journal.open(
+                settings,
+                JournalMetrics.none(),
+                new Corruption(),
+                Segment.Disk.REAL,
+                real -> new H2Database(settings, "powercut:"));
     }
 
-    private void writeForAWhile(JournalEngine journal, Random random) throws Exception {
+    private void writeForAWhile(Journal journal, Random random) throws Exception {
         int writes = 50 + random.nextInt(300);
         Semaphore inFlight = new Semaphore(REPLICAS);
         for (int i = 0; i < writes; i++) {
@@ -95,11 +98,11 @@ class JournalPowerCutTest {
         // The power is cut while some writes are still in progress.
     }
 
-    private void purge(JournalEngine journal, String id) {
+    private void purge(Journal journal, String id) {
         long to = of(id).isEmpty() ? 0 : of(id).last() - 20;
         if (to > 0) {
             purged.merge(id, to, Math::max);
-            journal.writer().submit(id, false, 0, (rows, replica) -> rows.removeOldest(replica, to));
+            journal.binlogs().purge(id, to);
         }
     }
 
@@ -107,7 +110,7 @@ class JournalPowerCutTest {
         return acknowledged.computeIfAbsent(id, unused -> new ConcurrentSkipListSet<>());
     }
 
-    private void verify(JournalEngine journal) {
+    private void verify(Journal journal) {
         for (String id : attempted.keySet()) {
             Map<Long, byte[]> rows = new HashMap<>();
             Rig.rows(journal, id).forEach(row -> rows.put(row.sequenceNumber(), row.payload()));

@@ -5,23 +5,20 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Reads and changes the journal of a node that is not running, for tests of other packages. A new journal uses H2. */
+/** Reads and changes the journal of a node that is not running, for tests of other packages. */
 public final class OfflineJournal {
     private OfflineJournal() {}
 
     private static Journal open(Path directory) {
-        return Rig.open(Rig.h2(directory));
+        return Rig.open(Rig.segments(directory));
     }
 
     /** Returns all persistence ids that have any data. */
     public static Set<String> persistenceIds(Path directory) {
         try (Journal journal = open(directory)) {
-            return journal.engines()
-                    .flatMap(engine -> engine.numbers().persistenceIds().stream())
-                    .collect(Collectors.toSet());
+            return journal.binlogs().persistenceIds();
         }
     }
 
@@ -65,26 +62,18 @@ public final class OfflineJournal {
         rewrite(directory, persistenceId, sequenceNumber, row -> Stream.empty());
     }
 
-    /** Writes a binlog again, with one of its rows replaced or removed. */
+    /** Writes the binlog of a table again, with one of its rows replaced or removed. */
     private static void rewrite(
             Path directory, String persistenceId, long sequenceNumber, Function<EventRow, Stream<EventRow>> change) {
         try (Journal journal = open(directory)) {
             var rows = Rig.rows(journal, persistenceId).stream()
                     .flatMap(row -> row.sequenceNumber() == sequenceNumber ? change.apply(row) : Stream.of(row))
                     .toList();
-            var checkpoint = Rig.read(
-                    journal,
-                    persistenceId,
-                    (binlog, replica) -> binlog.checkpoint(replica, Long.MAX_VALUE, Long.MAX_VALUE));
-            Rig.await(journal.binlogs().drop(persistenceId));
-            var writer = journal.of(persistenceId).writer();
-            Rig.await(writer.insert(persistenceId, rows));
-            if (checkpoint.isPresent()) {
-                Rig.await(writer.submit(persistenceId, true, 0, (binlog, replica) -> {
-                    binlog.saveCheckpoint(replica, checkpoint.get());
-                    return null;
-                }));
-            }
+            var segments = journal.segments();
+            var checkpoint = Rig.await(journal.readers().submit(() -> segments.reader().newestSnapshot(persistenceId)));
+            Rig.await(segments.drop(persistenceId));
+            Rig.await(segments.append(persistenceId, rows));
+            checkpoint.ifPresent(row -> Rig.await(segments.saveSnapshot(persistenceId, row)));
         }
     }
 

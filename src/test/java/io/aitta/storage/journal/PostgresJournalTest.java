@@ -35,7 +35,7 @@ class PostgresJournalTest extends JournalContract {
     void removeAll() throws Exception {
         try (var connection = DriverManager.getConnection(server.url() + "?socketTimeout=20", "aitta", "");
                 var statement = connection.createStatement()) {
-            statement.execute("DROP TABLE aitta_journal, aitta_replica, aitta_event, aitta_snapshot");
+            statement.execute("DROP TABLE aitta_journal, event_journal, snapshot");
         }
     }
 

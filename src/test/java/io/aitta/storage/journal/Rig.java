@@ -1,25 +1,51 @@
 package io.aitta.storage.journal;
 
+import com.google.common.base.Supplier;
+import com.google.common.base.Suppliers;
 import com.google.common.reflect.Reflection;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.node.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
+import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.apache.pekko.actor.ActorSystem;
+import org.apache.pekko.persistence.AtomicWrite;
+import org.apache.pekko.persistence.PersistentRepr;
+import org.apache.pekko.persistence.jdbc.config.JournalConfig;
+import org.apache.pekko.serialization.SerializationExtension;
+import org.apache.pekko.stream.Materializer;
+import org.h2.store.fs.FileBaseDefault;
+import scala.jdk.javaapi.CollectionConverters;
+import scala.jdk.javaapi.FutureConverters;
 
-/** Helpers for the journal's tests: configurations, rows, waiting. */
+/** Helpers for the journal's tests: configurations, rows, faults, waiting. */
 final class Rig {
-    /** Injects faults between the journal and its database. */
+    /** Injects faults between the journal and its files or its database. */
     interface Interceptor {
-        /** Whether to call this method of {@link JournalDatabase} or to skip it. Throwing makes the call fail. */
-        boolean allows(String method) throws SQLException;
+        /**
+         * Whether to do an operation or to skip it. Throwing makes it fail.
+         *
+         * @param operation a method of {@link SqlDatabase}; for segments "sync", "write" or "truncate"
+         */
+        boolean allows(String operation) throws IOException;
     }
+
+    /** Runs the DAOs of Pekko Persistence JDBC for tests without actors. Its threads are daemons. */
+    private static final Supplier<ActorSystem> SYSTEM =
+            Suppliers.memoize(() -> ActorSystem.create("rig", with(Map.of("pekko.daemonic", true))));
+
+    private static final Map<SqlJournal, JdbcExtensions.JournalDao> DAOS = new ConcurrentHashMap<>();
 
     private Rig() {}
 
@@ -27,9 +53,9 @@ final class Rig {
         return config("h2", directory);
     }
 
-    /** The default configuration: tables are in RocksDB, the topology is in H2. */
-    static Config rocks(Path directory) {
-        return config("rocksdb", directory);
+    /** The default configuration: tables are in segment files, the topology is in H2. */
+    static Config segments(Path directory) {
+        return config("segments", directory);
     }
 
     static Config config(String backend, Path directory) {
@@ -50,61 +76,116 @@ final class Rig {
                         pekko.loglevel = WARNING
                         pekko.actor.provider = local
                         pekko.actor.allow-java-serialization = off
-                        pekko.persistence.journal.plugin = jdbc-journal
                         """))
-                .withFallback(ConfigFactory.parseResources("aitta-journal.conf"))
-                .withFallback(ConfigFactory.load());
+                .withFallback(ConfigFactory.load())
+                .resolve();
+    }
+
+    /** Settings of segment files, with those given under {@code aitta.journal} in HOCON. */
+    static JournalSettings settings(Path directory, String changes) {
+        return JournalSettings.from(
+                ConfigFactory.parseString(changes).atPath("aitta.journal").withFallback(segments(directory)));
     }
 
     static Journal open(Config config) {
         return Journal.open(config, JournalMetrics.none(), new Corruption());
     }
 
-    /** Opens only the database for tables, with every call to it passing through the interceptor. */
-    static JournalEngine openIntercepted(Config config, Interceptor interceptor) throws SQLException {
+    /** Opens a journal, with each operation on the files or the database for tables passing through the interceptor. */
+    static Journal openIntercepted(Config config, Interceptor interceptor) {
         var settings = JournalSettings.from(config);
-        JournalDatabase real = settings.backend() == JournalSettings.Backend.H2
-                ? new H2Database(settings)
-                : new RocksDatabase(settings);
-        var database = Reflection.newProxy(JournalDatabase.class, (self, method, arguments) -> {
+        return Journal.open(
+                settings,
+                JournalMetrics.none(),
+                new Corruption(),
+                (path, options) -> intercepted(FileChannel.open(path, options), interceptor),
+                real -> settings.backend() == JournalSettings.Backend.SEGMENTS ? real : intercepted(real, interceptor));
+    }
+
+    private static SqlDatabase intercepted(SqlDatabase real, Interceptor interceptor) {
+        return Reflection.newProxy(SqlDatabase.class, (self, method, arguments) -> {
             try {
                 return interceptor.allows(method.getName()) ? method.invoke(real, arguments) : null;
             } catch (InvocationTargetException failure) {
                 throw failure.getCause();
+            } catch (IOException failure) {
+                throw new SQLException(failure);
             }
         });
-        return JournalEngine.open(database, settings, JournalMetrics.none(), new Corruption());
+    }
+
+    private static FileChannel intercepted(FileChannel real, Interceptor interceptor) {
+        return new FileBaseDefault() {
+            @Override
+            public int read(ByteBuffer destination, long position) throws IOException {
+                return real.read(destination, position);
+            }
+
+            @Override
+            public int write(ByteBuffer source, long position) throws IOException {
+                return interceptor.allows("write") ? real.write(source, position) : 0;
+            }
+
+            @Override
+            public void force(boolean metaData) throws IOException {
+                if (interceptor.allows("sync")) {
+                    real.force(metaData);
+                }
+            }
+
+            @Override
+            protected void implTruncate(long size) throws IOException {
+                if (interceptor.allows("truncate")) {
+                    real.truncate(size);
+                }
+            }
+
+            @Override
+            public long size() throws IOException {
+                return real.size();
+            }
+
+            @Override
+            protected void implCloseChannel() throws IOException {
+                real.close();
+            }
+        };
     }
 
     static EventRow row(long sequenceNumber, byte[] payload) {
         return new EventRow(sequenceNumber, "writer", 1, "", 4, "", payload);
     }
 
+    /** Writes an event as the engine's plugin does. */
     static CompletionStage<Void> write(Journal journal, String id, long sequenceNumber, byte[] payload) {
-        return write(journal.of(id), id, sequenceNumber, payload);
+        if (journal.of(id) instanceof SegmentJournal segments) {
+            return segments.append(id, List.of(row(sequenceNumber, payload)));
+        }
+        var write = AtomicWrite.apply(PersistentRepr.apply(payload, sequenceNumber, id, "", false, null, "writer"));
+        var writes = CollectionConverters.asScala(List.of(write)).toList();
+        return FutureConverters.asJava(DAOS.computeIfAbsent(journal.sql(), Rig::dao).asyncWriteMessages(writes))
+                .thenRun(() -> {});
     }
 
-    static CompletionStage<Void> write(JournalEngine engine, String id, long sequenceNumber, byte[] payload) {
-        return engine.writer().insert(id, List.of(row(sequenceNumber, payload)));
+    private static JdbcExtensions.JournalDao dao(SqlJournal sql) {
+        var system = SYSTEM.get();
+        return new JdbcExtensions.JournalDao(
+                sql.slick(),
+                sql.profile(),
+                new JournalConfig(system.settings().config().getConfig("jdbc-journal")),
+                SerializationExtension.get(system),
+                system.dispatcher(),
+                Materializer.matFromSystem(system));
     }
 
     static List<EventRow> rows(Journal journal, String id) {
-        return rows(journal.of(id), id);
-    }
-
-    static List<EventRow> rows(JournalEngine engine, String id) {
-        return await(engine.readers()
-                .submit(id, (rows, replica) -> rows.events(replica, 0, Long.MAX_VALUE, Long.MAX_VALUE)));
-    }
-
-    static <T> T read(Journal journal, String id, BinlogWork<T> work) {
-        return await(journal.of(id).readers().submit(id, work));
+        return await(journal.binlogs().read(id, 0, Long.MAX_VALUE, Long.MAX_VALUE));
     }
 
     static <T> T await(CompletionStage<T> stage) {
         try {
             return stage.toCompletableFuture().get(30, TimeUnit.SECONDS);
-        } catch (java.util.concurrent.ExecutionException e) {
+        } catch (ExecutionException e) {
             if (e.getCause() instanceof RuntimeException cause) {
                 throw cause;
             }

@@ -74,10 +74,6 @@ public final class SimulatedDisk {
     /** Configuration for an ActorSystem that keeps its events and snapshots here. */
     public Config config() {
         return ConfigFactory.parseMap(Map.of(
-                "pekko.persistence.journal.plugin",
-                "aitta.simulated-journal",
-                "pekko.persistence.snapshot-store.plugin",
-                "aitta.simulated-checkpoints",
                 "aitta.simulated-journal.class",
                 EventPlugin.class.getName(),
                 "aitta.simulated-journal." + ID,
@@ -216,6 +212,11 @@ public final class SimulatedDisk {
     public Binlogs binlogs() {
         return new Binlogs(null) {
             @Override
+            public Plugins pluginsOf(String persistenceId) {
+                return new Plugins("aitta.simulated-journal", "aitta.simulated-checkpoints");
+            }
+
+            @Override
             public CompletionStage<List<EventRow>> read(String persistenceId, long from, long to, long maxBytes) {
                 return SimulatedDisk.this.read(() -> {
                     var found = new ArrayList<EventRow>();
@@ -234,18 +235,17 @@ public final class SimulatedDisk {
             }
 
             @Override
-            public CompletionStage<Long> purge(String persistenceId, long toSequence) {
-                var removed = new CompletableFuture<Long>();
+            public CompletionStage<Void> purge(String persistenceId, long toSequence) {
+                var removed = new CompletableFuture<Void>();
                 write(null, () -> {
                     var all = rowsOf(persistenceId);
                     var old = all.headMap(Math.min(toSequence, highest.getOrDefault(persistenceId, 0L) - 1), true);
-                    long count = old.size();
                     old.clear();
                     var kept = checkpointsOf(persistenceId);
                     if (!kept.isEmpty()) {
                         kept.headMap(kept.lastKey()).clear();
                     }
-                    removed.complete(count);
+                    removed.complete(null);
                 });
                 return removed;
             }

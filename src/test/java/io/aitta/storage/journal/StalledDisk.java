@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Blocks all writes to the disk of a journal until this object is closed. For tests of other packages. */
+/** Blocks all writes to the segment files of a journal until this object is closed. For tests of other packages. */
 public final class StalledDisk implements AutoCloseable {
     private final CompletableFuture<Void> begun = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -25,10 +25,10 @@ public final class StalledDisk implements AutoCloseable {
     }
 
     private StalledDisk(Journal journal, String persistenceId, Duration limit) {
-        var writer = journal.of(persistenceId).writer();
-        // Work of this size ends its group of writes.
-        writer.submit(persistenceId, false, Integer.MAX_VALUE, (rows, replica) -> null);
-        writer.submit(persistenceId, false, 0, (rows, replica) -> {
+        var writer = ((SegmentJournal) journal.of(persistenceId)).writer();
+        // The second write of a binlog begins a new group.
+        writer.submit(persistenceId, 0, frame -> null);
+        writer.submit(persistenceId, 0, frame -> {
             begun.complete(null);
             return ended.completeOnTimeout(null, limit.toMillis(), TimeUnit.MILLISECONDS)
                     .join();

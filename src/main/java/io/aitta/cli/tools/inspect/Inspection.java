@@ -31,7 +31,7 @@ public final class Inspection {
     public static Binlogs binlogs(StoppedNode node, Optional<String> wanted, Consumer<EntryDump> entries) {
         Path directory = node.binlog()
                 .orElseThrow(() -> InspectionException.nothingThere(
-                        "there is no binlog (journal/binlog or journal/journal.mv.db) in this directory or below it;"
+                        "there is no binlog (journal/segments or journal/journal.mv.db) in this directory or below it;"
                                 + " it may be in PostgreSQL, or in the directory set by aitta.journal.dir"));
         var problems = new ArrayList<Defect>();
         var applyStates = applyStates(node, problems);

@@ -6,23 +6,26 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.typesafe.config.Config;
 import io.aitta.common.PartitionId;
 import io.aitta.node.metrics.JournalMetrics;
-import io.aitta.storage.rocksdb.BitRot;
 import io.aitta.storage.rocksdb.Corruption;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the journal's tests with RocksDB. Also checks what happens if its files are corrupt, missing or in use. */
-class RocksJournalTest extends JournalContract {
+/** Runs the journal's tests with segment files, and checks what only they do. */
+class SegmentJournalTest extends JournalContract {
     @TempDir
     Path directory;
 
     @Override
     Config config() {
-        return Rig.rocks(directory);
+        return Rig.segments(directory);
     }
 
     @Override
@@ -33,7 +36,7 @@ class RocksJournalTest extends JournalContract {
     @Test
     void theTopologysBinlogIsKeptWhereSqlCanReadIt(@TempDir Path own) {
         String meta = "n1|" + PartitionId.META;
-        try (Journal journal = Rig.open(Rig.rocks(own))) {
+        try (Journal journal = Rig.open(Rig.segments(own))) {
             Rig.await(Rig.write(journal, meta, 1, new byte[10]));
             Rig.await(Rig.write(journal, "n1|users@3/0", 1, new byte[20]));
         }
@@ -53,10 +56,10 @@ class RocksJournalTest extends JournalContract {
     void theDirectoryMayHaveASemicolonInItsName(@TempDir Path parent) {
         Path own = parent.resolve("a;MODE=b 100%3B");
         String meta = "n1|" + PartitionId.META;
-        try (Journal journal = Rig.open(Rig.rocks(own))) {
+        try (Journal journal = Rig.open(Rig.segments(own))) {
             Rig.await(Rig.write(journal, meta, 1, new byte[10]));
         }
-        try (Journal journal = Rig.open(Rig.rocks(own))) {
+        try (Journal journal = Rig.open(Rig.segments(own))) {
             assertThat(Rig.rows(journal, meta)).hasSize(1);
         }
         try (var binlog = OfflineBinlog.open(own)) {
@@ -66,45 +69,44 @@ class RocksJournalTest extends JournalContract {
     }
 
     @Test
-    void aTornTailIsNotCorruptionButALostDatabaseIs(@TempDir Path own) throws Exception {
-        try (Journal journal = Rig.open(Rig.rocks(own))) {
-            for (int i = 1; i <= 50; i++) {
-                Rig.await(Rig.write(journal, "a", i, new byte[100]));
-            }
-        }
-        appendHalfARecord(own);
-        try (Journal journal = Rig.open(Rig.rocks(own))) {
-            assertThat(Rig.rows(journal, "a")).hasSize(50);
-        }
-        Files.delete(own.resolve("binlog/CURRENT"));
-        assertThatThrownBy(() -> Rig.open(Rig.rocks(own)))
-                .isInstanceOf(JournalException.class)
-                .hasMessageContaining("are missing")
-                .hasMessageContaining("Restore the data directory");
-    }
-
-    @Test
-    void aCorruptBlockIsReportedByTheReadThatFindsIt(@TempDir Path own) throws Exception {
+    void aCorruptRecordIsReportedByTheReadThatFindsIt(@TempDir Path own) throws Exception {
         var corruption = new Corruption();
-        try (Journal journal = Journal.open(Rig.rocks(own), JournalMetrics.none(), corruption)) {
+        try (Journal journal = Journal.open(Rig.segments(own), JournalMetrics.none(), corruption)) {
             for (int i = 1; i <= 50; i++) {
-                Rig.await(Rig.write(journal, "a", i, BitRot.value(i)));
+                Rig.await(Rig.write(journal, "a", i, new byte[500]));
             }
-            journal.compact();
-            BitRot.strike(own.resolve("binlog"));
+            try (var file = FileChannel.open(own.resolve("segments/0000000000000001.log"), StandardOpenOption.WRITE)) {
+                file.write(ByteBuffer.wrap(new byte[] {-1}), 10_000);
+            }
             assertThat(corruption.isFound()).isFalse();
             assertThatThrownBy(() -> Rig.rows(journal, "a")).hasMessageContaining("checksum mismatch");
             assertThat(corruption.isFound()).isTrue();
         }
     }
 
-    private static void appendHalfARecord(Path journal) throws Exception {
-        try (var files = Files.newDirectoryStream(journal.resolve("binlog"), "*.log")) {
-            for (Path log : files) {
-                try (var file = FileChannel.open(log, StandardOpenOption.WRITE, StandardOpenOption.APPEND)) {
-                    file.write(java.nio.ByteBuffer.wrap(new byte[] {1, 2, 3, 4, 100, 0, 1, 7, 7, 7}));
-                }
+    @Test
+    void aRowThatIsTooLargeIsRejectedWithItsSize() {
+        assertThatThrownBy(() -> Rig.row(1, new byte[EventRow.MAX_PAYLOAD + 1]))
+                .isInstanceOf(JournalException.class)
+                .hasMessageContainingAll("2000001 bytes", "at most 2000000");
+    }
+
+    @Test
+    void theWritesOfAllReplicasShareOneFsyncAndABadOneFailsAlone(@TempDir Path own) {
+        var fsyncs = new AtomicInteger();
+        try (var journal = Rig.openIntercepted(Rig.segments(own), operation -> fsyncs.addAndGet(operation.equals("sync") ? 1 : 0) >= 0)) {
+            Rig.await(Rig.write(journal, "bad", 1, new byte[10]));
+            var good = new ArrayList<CompletionStage<Void>>();
+            CompletionStage<Void> bad;
+            try (var disk = new StalledDisk(journal, "a")) {
+                fsyncs.set(0);
+                good.add(Rig.write(journal, "first", 1, new byte[10]));
+                bad = Rig.write(journal, "bad", 1, new byte[10]);
+                IntStream.range(0, 100).forEach(i -> good.add(Rig.write(journal, "good-" + i, 1, new byte[10])));
             }
+            good.forEach(Rig::await);
+            assertThatThrownBy(() -> Rig.await(bad)).hasMessageContaining("the binlog is at 1 already");
+            assertThat(fsyncs).hasValue(1);
         }
     }
 

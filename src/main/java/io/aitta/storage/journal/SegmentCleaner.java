@@ -1,0 +1,127 @@
+package io.aitta.storage.journal;
+
+import io.aitta.storage.rocksdb.Corruption;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Frees the space of deleted records. Binlogs are purged in about the order in which they were written, so the oldest
+ * segment usually dies as a whole, and nothing is written twice. If an idle or lagging replica pins it, its live
+ * records are appended to the log again. That happens if they are few, or if the log is more than half garbage; so
+ * the log stays within twice its live data, or within {@code compact-above}.
+ *
+ * <p>It works in small steps on the writer's thread, between group commits.
+ */
+final class SegmentCleaner {
+    private static final Logger LOG = LoggerFactory.getLogger(SegmentCleaner.class);
+    /** A segment is rewritten in any case if at most one in so many of its bytes is live. */
+    private static final int SPARSE = 16;
+    /** While the disk is nearly full, one in so many bytes of the log may be garbage. */
+    private static final int TIGHT = 8;
+
+    private static final long MIN_GARBAGE_BYTES = 64 << 10;
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    private final SegmentLog log;
+    private final JournalSettings settings;
+    private final Corruption corruption;
+    private volatile boolean isSpaceLow;
+    private long pausedUntil = System.nanoTime();
+
+    /** The segment that is being rewritten, and its records that were live when that began. */
+    private Segment source;
+
+    private long[] locations;
+    private int next;
+
+    SegmentCleaner(SegmentLog log, JournalSettings settings, Corruption corruption) {
+        this.log = log;
+        this.settings = settings;
+        this.corruption = corruption;
+    }
+
+    /** Tolerates less garbage, until that has been achieved. For any thread. */
+    void onLowSpace() {
+        isSpaceLow = true;
+    }
+
+    /**
+     * Does one step, if any is due.
+     *
+     * @param nanos for how long it may read records
+     * @return whether it has done one
+     * @throws IOException if writing has failed
+     */
+    boolean step(long nanos) throws IOException {
+        var oldest = log.oldest();
+        boolean isSealed = oldest != log.active();
+        if (isSealed && oldest.liveBytes == 0) {
+            log.deleteOldest();
+            source = null;
+            locations = null;
+            return true;
+        }
+        boolean isDue = isSealed && oldest.liveBytes <= oldest.length() / SPARSE || hasTooMuchGarbage();
+        if (!isDue || System.nanoTime() - pausedUntil < 0) {
+            isSpaceLow = false;
+            return false;
+        }
+        if (!isSealed) {
+            log.roll();
+        } else {
+            rewriteSome(oldest, nanos);
+        }
+        return true;
+    }
+
+    private boolean hasTooMuchGarbage() {
+        long garbage = log.bytes() - log.liveBytes();
+        return garbage > MIN_GARBAGE_BYTES
+                && (garbage > log.liveBytes() && log.bytes() > settings.compactAboveBytes()
+                        || isSpaceLow && garbage > log.bytes() / TIGHT);
+    }
+
+    private void rewriteSome(Segment segment, long nanos) throws IOException {
+        if (source != segment) {
+            locations = log.index().liveIn(SegmentLog.slotOf(segment.number));
+            next = 0;
+        }
+        // If this step fails, the next one begins with the index again.
+        source = null;
+        List<SegmentRecord> live;
+        try {
+            live = readSome(nanos);
+        } catch (IOException e) {
+            // New writes do not depend on this file, so they continue.
+            LOG.error("An old segment of the journal cannot be read, so the journal cannot shrink", e);
+            corruption.check("the journal", e);
+            pausedUntil = System.nanoTime() + RETRY_NANOS;
+            return;
+        }
+        if (!live.isEmpty()) {
+            log.append(live);
+        }
+        source = segment;
+    }
+
+    private List<SegmentRecord> readSome(long nanos) throws IOException {
+        var live = new ArrayList<SegmentRecord>();
+        long until = System.nanoTime() + nanos;
+        long bytes = 0;
+        do {
+            var records = new ArrayList<SegmentRecord>();
+            log.readSome(locations, next, records);
+            for (var record : records) {
+                if (log.index().isLive(record.key(), locations[next++])) {
+                    live.add(record);
+                    bytes += record.maxBytes();
+                }
+            }
+        } while (next < locations.length && bytes < settings.groupBytes() && System.nanoTime() - until < 0);
+        return live;
+    }
+}

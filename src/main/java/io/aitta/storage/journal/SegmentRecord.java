@@ -1,0 +1,118 @@
+package io.aitta.storage.journal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+
+/**
+ * One change of one binlog, as a {@link Segment} stores it. The state of the journal is the result of all records in
+ * their order.
+ *
+ * <pre>
+ *   kind (1)  sequence number (8)  time (8)  persistence id
+ *   serializer id (4)  serializer manifest  adapter manifest  writer  payload
+ * </pre>
+ *
+ * Numbers are big-endian. Strings are UTF-8, after their length (2).
+ *
+ * @param row for a deletion, only its sequence number has a meaning
+ */
+record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
+    private static final int FIXED_BYTES = 1 + 2 * Long.BYTES + Integer.BYTES + 4 * Short.BYTES;
+    /** Leaves room for the strings beside the largest payload, within the length that the index can hold. */
+    private static final int MAX_STRING_BYTES = 4096;
+
+    /** The ordinal is stored, so new kinds go to the end. */
+    enum Kind {
+        EVENT,
+        SNAPSHOT,
+        /** Deletes the events up to a sequence number. It also keeps that number from being used again. */
+        DELETE_EVENTS,
+        DELETE_SNAPSHOT,
+        /** Deletes a whole binlog. */
+        DROP;
+
+        private static final Kind[] ALL = values();
+    }
+
+    /** The part of a record that the index needs. */
+    record Key(Kind kind, String persistenceId, long sequenceNumber, long writtenAtMillis) {
+        /** Reads from the buffer's position, and moves it to the rest of the record. */
+        static Key decode(ByteBuffer bytes) {
+            Kind kind = Kind.ALL[bytes.get()];
+            long sequenceNumber = bytes.getLong();
+            long writtenAtMillis = bytes.getLong();
+            return new Key(kind, string(bytes), sequenceNumber, writtenAtMillis);
+        }
+    }
+
+    /** @throws JournalException if a string is too long */
+    SegmentRecord {
+        if (stringChars(persistenceId, row) * 3 > MAX_STRING_BYTES) {
+            throw new JournalException("the id and the manifests of row " + row.sequenceNumber() + " of " + persistenceId
+                    + " have more than " + MAX_STRING_BYTES / 3 + " characters");
+        }
+    }
+
+    static SegmentRecord deletion(Kind kind, String persistenceId, long sequenceNumber) {
+        return new SegmentRecord(kind, persistenceId, new EventRow(sequenceNumber, "", 0, "", 0, "", new byte[0]));
+    }
+
+    Key key() {
+        return new Key(kind, persistenceId, row.sequenceNumber(), row.writtenAtMillis());
+    }
+
+    /** An upper bound of the encoded size. */
+    int maxBytes() {
+        return FIXED_BYTES + 3 * stringChars(persistenceId, row) + row.payload().length;
+    }
+
+    private static int stringChars(String persistenceId, EventRow row) {
+        return persistenceId.length()
+                + row.serializerManifest().length()
+                + row.adapterManifest().length()
+                + row.writer().length();
+    }
+
+    void encode(ByteBuffer bytes) {
+        bytes.put((byte) kind.ordinal()).putLong(row.sequenceNumber()).putLong(row.writtenAtMillis());
+        put(bytes, persistenceId);
+        bytes.putInt(row.serializerId());
+        put(bytes, row.serializerManifest());
+        put(bytes, row.adapterManifest());
+        put(bytes, row.writer());
+        bytes.put(row.payload());
+    }
+
+    /** @param bytes a heap buffer whose remaining bytes are one record */
+    static SegmentRecord decode(ByteBuffer bytes) {
+        var key = Key.decode(bytes);
+        int serializerId = bytes.getInt();
+        String serializerManifest = string(bytes);
+        String adapterManifest = string(bytes);
+        String writer = string(bytes);
+        var payload = new byte[bytes.remaining()];
+        bytes.get(payload);
+        var row = new EventRow(
+                key.sequenceNumber(),
+                writer,
+                key.writtenAtMillis(),
+                adapterManifest,
+                serializerId,
+                serializerManifest,
+                payload);
+        return new SegmentRecord(key.kind(), key.persistenceId(), row);
+    }
+
+    private static void put(ByteBuffer bytes, String string) {
+        byte[] encoded = string.getBytes(UTF_8);
+        bytes.putShort((short) encoded.length).put(encoded);
+    }
+
+    private static String string(ByteBuffer bytes) {
+        int length = bytes.getShort();
+        var string = new String(bytes.array(), bytes.arrayOffset() + bytes.position(), length, UTF_8);
+        bytes.position(bytes.position() + length);
+        return string;
+    }
+}

@@ -1,0 +1,224 @@
+package io.aitta.storage.journal;
+
+import io.aitta.common.round.Round;
+import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.storage.rocksdb.Corruption;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The only thread that writes to a {@link SegmentLog}. All writes that arrive during a commit go into the next one
+ * together and are fsynced once, so the cost hardly grows with the number of replicas. A write never waits for others
+ * to join it, and is never rejected because many wait: a replica would treat that as a failure of the journal.
+ *
+ * <p>A future succeeds only after its write is durable. If a commit fails, all writes fail until the log is repaired.
+ * Futures complete on this thread, so their callbacks must not block.
+ */
+final class SegmentWriter implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SegmentWriter.class);
+    /** With the largest group before it, this still fits into the largest segment. */
+    private static final long MAX_WRITE_BYTES = Location.MAX_SEGMENT_BYTES / 2;
+
+    private static final long MIN_CLEANING_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+    /** The longest sleep. It limits the delay of a write if the round that has queued it hangs. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final SegmentLog log;
+    private final SegmentCleaner cleaner;
+    private final JournalSettings settings;
+    private final JournalMetrics metrics;
+    private final Queue<Write<?>> queue = new ConcurrentLinkedQueue<>();
+    private final Thread thread = new Thread(this::run, "aitta-journal-writer");
+    private final Runnable wake = () -> LockSupport.unpark(thread);
+    private volatile boolean closing;
+    /** The time when the work in progress began; null if the writer is idle. */
+    private volatile Long busySinceNanos;
+    /** Null while the log can be written. */
+    private volatile Throwable failure;
+
+    private long repairAtNanos;
+
+    private static final class Write<T> {
+        final String persistenceId;
+        final long bytes;
+        final Function<List<SegmentRecord>, T> change;
+        final CompletableFuture<T> future = new CompletableFuture<>();
+        T result;
+
+        Write(String persistenceId, long bytes, Function<List<SegmentRecord>, T> change) {
+            this.persistenceId = persistenceId;
+            this.bytes = bytes;
+            this.change = change;
+        }
+
+        void addTo(List<SegmentRecord> frame) {
+            int before = frame.size();
+            try {
+                result = change.apply(frame);
+            } catch (JournalException rejected) {
+                frame.subList(before, frame.size()).clear();
+                future.completeExceptionally(rejected);
+            }
+        }
+
+        void succeed() {
+            future.complete(result);
+        }
+    }
+
+    SegmentWriter(SegmentLog log, JournalSettings settings, JournalMetrics metrics, Corruption corruption) {
+        this.log = log;
+        this.cleaner = new SegmentCleaner(log, settings, corruption);
+        this.settings = settings;
+        this.metrics = metrics;
+        thread.start();
+    }
+
+    /**
+     * Queues a change of one binlog.
+     *
+     * @param bytes an upper bound of the size of its events and snapshots
+     * @param change runs on the writer's thread, when the index shows all earlier changes of this binlog. It adds its
+     *     records to the list, or throws {@link JournalException} to fail alone
+     */
+    <T> CompletableFuture<T> submit(String persistenceId, long bytes, Function<List<SegmentRecord>, T> change) {
+        if (bytes > MAX_WRITE_BYTES) {
+            return CompletableFuture.failedFuture(new JournalException(
+                    "a write of " + bytes + " bytes is too large; the journal takes at most " + MAX_WRITE_BYTES));
+        }
+        var write = new Write<>(persistenceId, bytes, change);
+        queue.add(write);
+        if (closing && queue.remove(write)) {
+            write.future.completeExceptionally(new JournalException("the journal is closed"));
+        }
+        Round.atEnd(wake);
+        return write.future;
+    }
+
+    void onLowSpace() {
+        cleaner.onLowSpace();
+        wake.run();
+    }
+
+    JournalEngine.Status status() {
+        Long busySince = busySinceNanos;
+        return new JournalEngine.Status(
+                queue.size(),
+                queue.stream().mapToLong(write -> write.bytes).sum(),
+                busySince == null ? 0 : Math.max(0, System.nanoTime() - busySince),
+                Optional.ofNullable(failure).map(JournalException::rootMessage));
+    }
+
+    private void run() {
+        boolean isCleaning = true;
+        while (!closing || !queue.isEmpty()) {
+            if (queue.isEmpty() && !isCleaning) {
+                LockSupport.parkNanos(failure == null ? IDLE_NANOS : repairAtNanos - System.nanoTime());
+            }
+            if (Thread.interrupted()) {
+                LOG.error("The journal's writer was interrupted, which should never happen; it continues");
+            }
+            isCleaning = work();
+        }
+    }
+
+    /** @return whether the cleaner may have more to do */
+    private boolean work() {
+        var group = new ArrayList<Write<?>>();
+        long begun = System.nanoTime();
+        busySinceNanos = begun;
+        try {
+            gather(group);
+            // Repairing cannot wait for a write, because after a failure the replicas begin by reading.
+            if (failure != null && begun - repairAtNanos >= 0) {
+                log.repair();
+                failure = null;
+                LOG.info("The journal can be written again");
+            }
+            if (failure != null) {
+                fail(group);
+                return false;
+            }
+            commit(group);
+            // The cleaner gets as much time as the writes, so that it keeps up with them.
+            busySinceNanos = System.nanoTime();
+            return cleaner.step(Math.max(MIN_CLEANING_NANOS, System.nanoTime() - begun));
+        } catch (IOException | RuntimeException | Error e) {
+            // Even after an Error the callers must be told and the thread must continue: nobody would start it again.
+            if (failure == null) {
+                metrics.failed();
+                LOG.error("Writing to the journal failed; nothing is acknowledged until it is repaired", e);
+            } else {
+                LOG.error("The journal still cannot be written: {}", e.toString());
+            }
+            failure = e;
+            repairAtNanos = System.nanoTime() + settings.reopenDelay().toNanos();
+            fail(group);
+            return false;
+        } finally {
+            busySinceNanos = null;
+        }
+    }
+
+    /** Takes waiting writes in their order. A second one of the same binlog must see the first, and ends the group. */
+    private void gather(List<Write<?>> group) {
+        var binlogs = new HashSet<String>();
+        long bytes = 0;
+        Write<?> next;
+        while (bytes < settings.groupBytes() && (next = queue.peek()) != null && binlogs.add(next.persistenceId)) {
+            if (queue.remove(next)) {
+                group.add(next);
+                bytes += next.bytes;
+            }
+        }
+    }
+
+    private void commit(List<Write<?>> group) throws IOException {
+        long begun = System.nanoTime();
+        var frame = new ArrayList<SegmentRecord>();
+        group.forEach(write -> write.addTo(frame));
+        if (!frame.isEmpty()) {
+            log.append(frame);
+            metrics.wrote(group.size(), System.nanoTime() - begun - log.syncNanos(), log.syncNanos());
+        }
+        Round.run(() -> group.forEach(Write::succeed));
+    }
+
+    private void fail(List<Write<?>> group) {
+        group.forEach(write -> write.future.completeExceptionally(JournalException.writeFailed(failure)));
+    }
+
+    /** Writes what is queued, then closes the log. Idempotent. */
+    @Override
+    public synchronized void close() {
+        if (closing) {
+            return;
+        }
+        closing = true;
+        wake.run();
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new JournalException("closing the journal was interrupted", e);
+        }
+        try (log) {
+            if (failure == null) {
+                log.markEnd();
+            }
+        } catch (IOException e) {
+            throw new JournalException("closing the journal failed: " + e.getMessage(), e);
+        }
+    }
+}

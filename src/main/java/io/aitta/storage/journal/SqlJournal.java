@@ -1,0 +1,277 @@
+package io.aitta.storage.journal;
+
+import com.google.common.collect.ConcurrentHashMultiset;
+import com.google.common.collect.Multiset;
+import com.google.common.util.concurrent.Uninterruptibles;
+import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.storage.rocksdb.Corruption;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import scala.Option;
+import scala.concurrent.ExecutionContext;
+import scala.concurrent.Future;
+import slick.jdbc.JdbcBackend;
+import slick.jdbc.JdbcBackend$;
+import slick.jdbc.JdbcDataSource;
+import slick.jdbc.JdbcProfile;
+import slick.util.AsyncExecutor$;
+
+/**
+ * Binlogs in H2 or PostgreSQL. Pekko Persistence JDBC writes and replays them, through a Slick database on this data
+ * source. This class adds a thread that deletes old rows in pieces, limits the database's size, and opens it again
+ * after a failure. Thread-safe.
+ */
+final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
+    private static final Logger LOG = LoggerFactory.getLogger(SqlJournal.class);
+    private static final Binlogs.Plugins PLUGINS = new Binlogs.Plugins("jdbc-journal", "jdbc-snapshot-store");
+    private static final long TIDY_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** Each replica has few actions in progress, and would treat a rejection as a failure of the journal. */
+    private static final int MAX_QUEUED_ACTIONS = 10_000;
+
+    private record Write(String persistenceId, long bytes, CompletableFuture<Void> ended) {}
+
+    private record Removal(String persistenceId, long toSequence, boolean isDrop, CompletableFuture<Void> done) {}
+
+    private final SqlDatabase database;
+    private final SqlSource source;
+    private final Set<String> persistenceIds = ConcurrentHashMap.newKeySet();
+    private final Set<Write> writes = ConcurrentHashMap.newKeySet();
+    private final Queue<Removal> removals = new ConcurrentLinkedQueue<>();
+    /** The persistence ids of the removals. */
+    private final Multiset<String> removing = ConcurrentHashMultiset.create();
+
+    private final Thread thread = new Thread(this::run, "aitta-journal-sql");
+    private volatile boolean closing;
+    private volatile boolean isUntidy;
+    /** Null until a plugin needs it, because Slick takes long to load. */
+    private JdbcBackend.JdbcDatabaseDef slick;
+
+    SqlJournal(SqlDatabase database, JournalSettings settings, JournalMetrics metrics, Corruption corruption)
+            throws SQLException {
+        this.database = database;
+        source = new SqlSource(database, settings.reopenDelay(), metrics, corruption);
+        try (var connection = source.borrow()) {
+            persistenceIds.addAll(SqlTables.persistenceIds(connection));
+        } catch (SQLException | RuntimeException e) {
+            source.close();
+            throw e;
+        }
+        thread.start();
+    }
+
+    // ---- for the plugins ----------------------------------------------------------------------------------------
+
+    @Override
+    public Binlogs.Plugins plugins() {
+        return PLUGINS;
+    }
+
+    synchronized JdbcBackend.JdbcDatabaseDef slick() {
+        if (slick == null) {
+            var executor = AsyncExecutor$.MODULE$.apply("aitta-journal-slick", 1, 1, MAX_QUEUED_ACTIONS, 1);
+            slick = JdbcBackend$.MODULE$.Database().forSource(this, executor);
+        }
+        return slick;
+    }
+
+    JdbcProfile profile() {
+        return database.profile();
+    }
+
+    @Override
+    public Connection createConnection() {
+        return source.borrow();
+    }
+
+    @Override
+    public Option<Object> maxConnections() {
+        return Option.apply(1);
+    }
+
+    /** Counts a write of a plugin until it completes. The returned future has its result, and completes after that. */
+    <T> Future<T> track(String persistenceId, long bytes, Future<T> write) {
+        persistenceIds.add(persistenceId);
+        var counted = new Write(persistenceId, bytes, new CompletableFuture<>());
+        writes.add(counted);
+        return write.transform(
+                result -> {
+                    writes.remove(counted);
+                    isUntidy = true;
+                    counted.ended().complete(null);
+                    return result;
+                },
+                ExecutionContext.fromExecutor(Runnable::run));
+    }
+
+    @Override
+    public Status status() {
+        return new Status(writes.size(), writes.stream().mapToLong(Write::bytes).sum(), source.busyNanos(), source.failure());
+    }
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    @Override
+    public BinlogReader reader() {
+        return this;
+    }
+
+    @Override
+    public Set<String> persistenceIds() {
+        return Set.copyOf(persistenceIds);
+    }
+
+    @Override
+    public List<EventRow> events(String persistenceId, long from, long to, long maxBytes) throws SQLException {
+        try (var connection = source.borrow()) {
+            return SqlTables.events(connection, persistenceId, from, to, maxBytes);
+        }
+    }
+
+    @Override
+    public Optional<EventRow> newestSnapshot(String persistenceId) throws SQLException {
+        try (var connection = source.borrow()) {
+            return SqlTables.newestSnapshot(connection, persistenceId);
+        }
+    }
+
+    @Override
+    public long sizeBytes() throws SQLException {
+        return database.sizeBytes(source::borrow);
+    }
+
+    // ---- maintenance --------------------------------------------------------------------------------------------
+
+    @Override
+    public CompletableFuture<Void> purge(String persistenceId, long toSequence) {
+        return submit(new Removal(persistenceId, toSequence, false, new CompletableFuture<>()));
+    }
+
+    @Override
+    public CompletableFuture<Void> drop(String persistenceId) {
+        // The last write of the stopped actor may still wait in its plugin. It must not outlive the binlog.
+        var earlier = writes.stream()
+                .filter(write -> write.persistenceId().equals(persistenceId))
+                .map(Write::ended);
+        return CompletableFuture.allOf(earlier.toArray(CompletableFuture[]::new))
+                .thenCompose(ended -> submit(new Removal(persistenceId, Long.MAX_VALUE, true, new CompletableFuture<>())));
+    }
+
+    private CompletableFuture<Void> submit(Removal removal) {
+        removing.add(removal.persistenceId());
+        removals.add(removal);
+        if (closing) {
+            removal.done().completeExceptionally(new JournalException("the journal is closed"));
+        }
+        LockSupport.unpark(thread);
+        return removal.done();
+    }
+
+    private void run() {
+        long tidyAt = System.nanoTime();
+        while (!closing || !removals.isEmpty()) {
+            if (removals.isEmpty()) {
+                LockSupport.parkNanos(hasChores() ? TIDY_PAUSE_NANOS : IDLE_NANOS);
+            } else {
+                removeSome();
+            }
+            if (!closing && hasChores() && System.nanoTime() - tidyAt >= 0) {
+                tidy();
+                tidyAt = System.nanoTime() + TIDY_PAUSE_NANOS;
+            }
+        }
+    }
+
+    /** Tidying also opens a failed database again, even if nobody else asks for it. */
+    private boolean hasChores() {
+        return isUntidy || source.failure().isPresent();
+    }
+
+    private void tidy() {
+        isUntidy = false;
+        try {
+            if (source.belowJdbc(database::tidy)) {
+                isUntidy = true;
+            }
+        } catch (SQLException | JournalException e) {
+            LOG.debug("The journal's database cannot be tidied now; its failure was reported already", e);
+        }
+    }
+
+    /**
+     * Deletes one piece, and then lets writes have their turn. But if a binlog is purged again before its last purge
+     * is done, writes wait, so that purging keeps up with them.
+     */
+    private void removeSome() {
+        var taken = new ArrayList<Removal>();
+        try (var connection = source.borrow()) {
+            do {
+                if (removePiece(connection, removals.element())) {
+                    taken.add(takeRemoval());
+                }
+            } while (!removals.isEmpty() && removing.size() > removing.elementSet().size());
+        } catch (SQLException | RuntimeException | Error e) {
+            if (taken.isEmpty()) {
+                taken.add(takeRemoval());
+            }
+            taken.forEach(removal -> removal.done().completeExceptionally(JournalException.writeFailed(e)));
+            return;
+        }
+        isUntidy = true;
+        for (var removal : taken) {
+            if (removal.isDrop()) {
+                persistenceIds.remove(removal.persistenceId());
+            }
+            removal.done().complete(null);
+        }
+    }
+
+    private Removal takeRemoval() {
+        var removal = removals.remove();
+        removing.remove(removal.persistenceId());
+        return removal;
+    }
+
+    /** @return whether the removal is complete */
+    private static boolean removePiece(Connection connection, Removal removal) throws SQLException {
+        String id = removal.persistenceId();
+        // The plugin takes the next sequence number from the newest row.
+        long last = SqlTables.highest(connection, id) - (removal.isDrop() ? 0 : 1);
+        if (SqlTables.deleteOldest(connection, id, Math.min(removal.toSequence(), last))) {
+            return false;
+        }
+        SqlTables.deleteSnapshots(connection, id, !removal.isDrop());
+        return true;
+    }
+
+    /** Gives the queued removals some time, then closes the database. Idempotent. */
+    @Override
+    public synchronized void close() {
+        if (closing) {
+            return;
+        }
+        closing = true;
+        LockSupport.unpark(thread);
+        try {
+            Uninterruptibles.joinUninterruptibly(thread, SqlSource.CLOSE_SECONDS, TimeUnit.SECONDS);
+            source.close();
+        } finally {
+            // After the database, because this interrupts Slick's thread, which would close H2's file.
+            if (slick != null) {
+                slick.executor().close();
+            }
+        }
+    }
+}

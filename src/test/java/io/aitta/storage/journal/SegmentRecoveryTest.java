@@ -1,0 +1,207 @@
+package io.aitta.storage.journal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.aitta.storage.journal.SegmentRecord.Kind;
+import io.aitta.storage.rocksdb.Corruption;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A torn tail is removed. All other damage is reported as corruption, and the files stay as they are. */
+class SegmentRecoveryTest {
+    private static final int SEGMENT_BYTES = 8192;
+    private static final int ROWS = 12;
+
+    @TempDir
+    Path directory;
+
+    private Path manifest;
+    private Path last;
+    /** The places of the last two frames in the last segment. */
+    private int secondLastFrame;
+
+    private int lastFrame;
+    private int end;
+
+    /** Leaves three segments of four frames each, as a killed process would. */
+    @BeforeEach
+    void fill() throws IOException {
+        try (var log = open()) {
+            for (int row = 1; row <= ROWS; row++) {
+                secondLastFrame = lastFrame;
+                lastFrame = log.active().length();
+                append(log, row);
+            }
+            end = log.active().length();
+            assertThat(log.active().number).isEqualTo(3);
+        }
+        manifest = directory.resolve("segments.manifest");
+        last = segment(3);
+    }
+
+    private SegmentLog open() {
+        return SegmentLog.open(Segment.Disk.REAL, directory, SEGMENT_BYTES);
+    }
+
+    private Path segment(int number) {
+        return directory.resolve("segments/%016x.log".formatted(number));
+    }
+
+    private static void append(SegmentLog log, long row) throws IOException {
+        var payload = new byte[1600];
+        new Random(row).nextBytes(payload);
+        log.append(List.of(new SegmentRecord(Kind.EVENT, "a", Rig.row(row, payload))));
+    }
+
+    private static List<EventRow> rows(SegmentLog log) throws IOException {
+        return log.events("a", 0, Long.MAX_VALUE, Long.MAX_VALUE);
+    }
+
+    private static byte[] withoutSector(byte[] file, int at) {
+        var torn = file.clone();
+        Arrays.fill(torn, at, (at / 512 + 1) * 512, (byte) 0);
+        return torn;
+    }
+
+    @Test
+    void aLastFrameThatLacksASectorOrItsEndIsRemovedAndTheLogContinues() throws IOException {
+        byte[] whole = Files.readAllBytes(last);
+        byte[] oldManifest = Files.readAllBytes(manifest);
+        for (int at = lastFrame; at < end; at = (at / 512 + 1) * 512) {
+            for (byte[] torn : List.of(withoutSector(whole, at), Arrays.copyOf(whole, at))) {
+                Files.write(last, torn);
+                Files.write(manifest, oldManifest);
+                try (var log = open()) {
+                    assertThat(rows(log)).hasSize(ROWS - 1);
+                    append(log, ROWS);
+                }
+                try (var log = open()) {
+                    assertThat(rows(log)).hasSize(ROWS);
+                }
+            }
+        }
+    }
+
+    @Test
+    void aLostSectorBeforeTheLastFrameIsCorruption() throws IOException {
+        byte[] whole = Files.readAllBytes(last);
+        for (int at = secondLastFrame; at / 512 < lastFrame / 512; at = (at / 512 + 1) * 512) {
+            assertCorruptWith(last, withoutSector(whole, at));
+        }
+    }
+
+    @Test
+    void aFlippedBitIsCorruptionAnywhereEvenInTheLastFrame() throws IOException {
+        for (Path file : List.of(manifest, segment(1), last)) {
+            byte[] whole = Files.readAllBytes(file);
+            int length = file.equals(last) ? end : whole.length;
+            for (int at = 0; at < length; at += at < 60 || at >= lastFrame - 40 && at < lastFrame + 30 ? 1 : 41) {
+                var flipped = whole.clone();
+                flipped[at] ^= 4;
+                assertCorruptWith(file, flipped);
+            }
+        }
+    }
+
+    @Test
+    void afterACleanStopEvenALostLastFrameIsCorruption() throws IOException {
+        try (var log = open()) {
+            append(log, ROWS + 1);
+            log.markEnd();
+        }
+        byte[] whole = Files.readAllBytes(segment(4));
+        assertCorruptWith(segment(4), withoutSector(whole, 512));
+        assertCorruptWith(segment(4), Arrays.copyOf(whole, Segment.HEADER_BYTES));
+    }
+
+    @Test
+    void anOlderSegmentThatLacksWholeFramesIsCorrupt() throws IOException {
+        assertCorruptWith(segment(2), Arrays.copyOf(Files.readAllBytes(segment(2)), lastFrame));
+        assertCorruptWith(segment(2), new byte[0]);
+    }
+
+    @Test
+    void aMissingOrMisplacedSegmentIsCorruption() throws IOException {
+        assertCorruptWith(segment(2), Files.readAllBytes(segment(1)));
+        for (int number = 1; number <= 3; number++) {
+            var elsewhere = Files.move(segment(number), directory.resolve("elsewhere"));
+            assertCorrupt();
+            Files.move(elsewhere, segment(number));
+        }
+    }
+
+    @Test
+    void anOutdatedManifestDoesNotHideSegments() throws IOException {
+        assertCorruptWith(manifest, new SegmentManifest(1, 2, Segment.HEADER_BYTES).encode().array());
+    }
+
+    @Test
+    void aLogWithoutItsManifestOrItsDirectoryIsNotReplacedByAnEmptyOne() throws IOException {
+        for (Path part : List.of(manifest, last.getParent())) {
+            var elsewhere = Files.move(part, directory.resolve("elsewhere"));
+            assertThatThrownBy(this::open).hasMessageContainingAll(part + " is missing", "Restore the data directory");
+            Files.move(elsewhere, part);
+        }
+    }
+
+    @Test
+    void aLogOfAnotherVersionIsRejectedAndNotCalledCorrupt() throws IOException {
+        var newer = ByteBuffer.wrap(Files.readAllBytes(manifest)).putInt(4, 99);
+        Files.write(manifest, newer.putInt(0, Segment.crc(newer, 0, newer.limit())).array());
+        assertThatThrownBy(this::open)
+                .hasMessageContainingAll("version 99", "start the release that wrote them")
+                .matches(failure -> Corruption.evidenceIn(failure).isEmpty());
+    }
+
+    /** A header and one frame, with records of each kind. The bytes come from the Javadoc of the formats, not from this code. */
+    @Test
+    void theFormatOfVersionOneIsRead(@TempDir Path own) throws IOException {
+        Files.write(own.resolve("segments.manifest"), HexFormat.of().parseHex("22ed9573000000010000000000000007000000000000000700000180"));
+        Files.createDirectory(own.resolve("segments"));
+        Files.write(
+                own.resolve("segments/0000000000000007.log"),
+                HexFormat.of()
+                        .parseHex("bfce87ba11223344000000000000000700000063"
+                                + "246ad2d6112233440000016c"
+                                + "ced8593e0000002c000000000000000004000000000000000900016100000004000173000261640001770102"
+                                + "6ccdd2660000002c000000000000000005000000000000000900016100000004000173000261640001770102"
+                                + "fd14e2da0000002c010000000000000004000000000000000900016100000004000173000261640001770102"
+                                + "5f0169320000002c010000000000000005000000000000000900016100000004000173000261640001770102"
+                                + "a9412eb60000002c020000000000000004000000000000000900016100000004000173000261640001770102"
+                                + "38981e120000002c030000000000000005000000000000000900016100000004000173000261640001770102"
+                                + "0f6e76d10000002c000000000000000001000000000000000900016200000004000173000261640001770102"
+                                + "624913690000002c040000000000000000000000000000000900016200000004000173000261640001770102"));
+        try (var log = SegmentLog.openReadOnly(own)) {
+            assertThat(log.persistenceIds()).containsExactly("a");
+            assertThat(rows(log))
+                    .usingRecursiveComparison()
+                    .isEqualTo(List.of(new EventRow(5, "w", 9, "ad", 4, "s", new byte[] {1, 2})));
+            assertThat(log.newestSnapshot("a").orElseThrow().sequenceNumber()).isEqualTo(4);
+        }
+    }
+
+    private void assertCorruptWith(Path file, byte[] content) throws IOException {
+        byte[] whole = Files.readAllBytes(file);
+        Files.write(file, content);
+        assertCorrupt();
+        assertThat(Files.readAllBytes(file)).as("not touched").isEqualTo(content);
+        Files.write(file, whole);
+    }
+
+    private void assertCorrupt() {
+        assertThatThrownBy(() -> open().close())
+                .isInstanceOf(JournalException.class)
+                .hasMessageContainingAll("is corrupt:", "Restore the data directory")
+                .matches(failure -> Corruption.evidenceIn(failure).isPresent());
+    }
+}

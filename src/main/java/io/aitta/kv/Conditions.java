@@ -3,7 +3,6 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.ExpireOperation;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.Optional;
 
@@ -33,22 +32,10 @@ final class Conditions {
     }
 
     private static boolean isValue(Optional<StoredValue> current, ByteString expected) throws Rejected {
-        return KeyWrites.valueOf(current).filter(expected::equals).isPresent();
+        return Strings.valueOf(current).filter(expected::equals).isPresent();
     }
 
-    /**
-     * Whether a key may get another expiry time. As in {@link StoredValue}, 0 means never, so it is later than all
-     * other times.
-     */
-    static boolean holds(ExpireOperation expire, long oldMillis, long newMillis) {
-        boolean expires = oldMillis != 0;
-        // As an unsigned number, 0 minus 1 is the largest of all.
-        int order = Long.compareUnsigned(newMillis - 1, oldMillis - 1);
-        return !(expire.getOnlyWithoutExpiry() && expires
-                || expire.getOnlyWithExpiry() && !expires
-                || expire.getOnlyLater() && order <= 0
-                || expire.getOnlyEarlier() && order >= 0);
-    }
+
 
     static long versionOf(Optional<StoredValue> current) {
         return current.map(StoredValue::getVersion).orElse(0L);

@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.proto.v1.ErrorReason;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.util.Optional;
@@ -17,7 +18,7 @@ import java.util.regex.Pattern;
  * written without an exponent, with at most {@value #FRACTION_DIGITS} digits after the point and no zeros at the end,
  * as Redis does it.
  */
-final class Decimal {
+public final class Decimal {
     static final int FRACTION_DIGITS = 17;
     static final int MAX_WHOLE_DIGITS = 308;
 
@@ -29,7 +30,7 @@ final class Decimal {
     private Decimal() {}
 
     /** Empty if the text is not a whole number, or does not fit into 64 bits. */
-    static OptionalLong parse(ByteString text) {
+    public static OptionalLong parse(ByteString text) {
         boolean negative = !text.isEmpty() && text.byteAt(0) == '-';
         int first = negative ? 1 : 0;
         if (first == text.size()) {
@@ -51,10 +52,36 @@ final class Decimal {
     }
 
     /**
+     * Adds to a whole number.
+     *
+     * @param current empty counts as 0
+     * @throws Rejected if it is not a whole number, or the sum does not fit into 64 bits
+     */
+    public static long add(Optional<ByteString> current, long amount) throws Rejected {
+        long number = 0;
+        if (current.isPresent()) {
+            number = parse(current.get())
+                    .orElseThrow(() -> new Rejected(
+                            ErrorReason.NOT_A_NUMBER,
+                            "the value is no number: an optional '-' and decimal digits, from " + Long.MIN_VALUE
+                                    + " to " + Long.MAX_VALUE));
+        }
+        long sum = number + amount;
+        // Both numbers have the same sign, and the sum has the other one.
+        if (((number ^ sum) & (amount ^ sum)) < 0) {
+            throw new Rejected(
+                    ErrorReason.OVERFLOW,
+                    "the value is " + number + "; adding " + amount + " leaves the range from " + Long.MIN_VALUE
+                            + " to " + Long.MAX_VALUE);
+        }
+        return sum;
+    }
+
+    /**
      * Parses a decimal number and rounds it to the digits that are written. Empty if the text is not a number, or if
      * the number is too large.
      */
-    static Optional<BigDecimal> parseFraction(ByteString text) {
+    public static Optional<BigDecimal> parseFraction(ByteString text) {
         if (text.size() > MAX_TEXT_BYTES || !text.isValidUtf8()) {
             return Optional.empty();
         }
@@ -63,7 +90,7 @@ final class Decimal {
     }
 
     /** Empty if the number is too large. */
-    static Optional<BigDecimal> rounded(BigDecimal number) {
+    public static Optional<BigDecimal> rounded(BigDecimal number) {
         // The number of digits before the point; negative if zeros follow the point. It is checked first, because the
         // digits of a very large number would fill the memory.
         long wholeDigits = (long) number.precision() - number.scale();
@@ -75,7 +102,7 @@ final class Decimal {
                 : Optional.of(number.setScale(FRACTION_DIGITS, RoundingMode.HALF_EVEN));
     }
 
-    static String format(BigDecimal number) {
+    public static String format(BigDecimal number) {
         return number.signum() == 0 ? "0" : number.stripTrailingZeros().toPlainString();
     }
 }

@@ -21,7 +21,7 @@ public record HashFields(RowReader rows, ByteString key) {
      * @param after begin after this name; null: begin with the first field
      * @param visitor returns whether to continue
      */
-    void visit(ByteString after, Predicate<HashField> visitor) {
+    public void visit(ByteString after, Predicate<HashField> visitor) {
         byte[] prefix = RowLayout.field(key, ByteString.EMPTY);
         byte[] from = after == null ? prefix : RowLayout.after(RowLayout.field(key, after));
         rows.visit(

@@ -20,7 +20,7 @@ import java.util.Optional;
  *
  * <p>Every method may throw {@link MeteredRows.LimitExceeded} or {@link RowReader.Failure}. Not thread-safe.
  */
-final class KeySpace {
+public final class KeySpace {
 
     /**
      * A hash with more fields is deleted with a range tombstone. Each of those slows down reads until it is compacted,
@@ -30,12 +30,15 @@ final class KeySpace {
 
     private static final int SMALL_HASH_NAME_BYTES = 8 << 10;
 
+    /** Null in a view of one value. */
     private final MeteredRows rows;
+
     private final long timestampMillis;
     private final List<Change> changes = new ArrayList<>();
 
     private long revision;
     private boolean mayHoldHashes;
+    private boolean isReadOnly;
 
     /** Whether the current operation has written. */
     private boolean hasWritten;
@@ -55,25 +58,38 @@ final class KeySpace {
         this.mayHoldHashes = mayHoldHashes;
     }
 
+    /** A view for a read on any replica, with the same limits. Writing to it is a bug. */
+    static KeySpace readOnly(RowReader rows, long nowMillis) {
+        var keys = new KeySpace(new MeteredRows(rows), nowMillis, 0, true);
+        keys.isReadOnly = true;
+        return keys;
+    }
+
+    /** A read-only view of one key whose row has been read already. Reading anything else is a bug. */
+    static KeySpace ofValue(ByteString key, Optional<StoredValue> row, long nowMillis) {
+        var keys = new KeySpace(null, nowMillis, 0, true);
+        keys.isReadOnly = true;
+        keys.cachedKey = key;
+        keys.cachedRow = row;
+        return keys;
+    }
+
     // ---- reading ------------------------------------------------------------------------------------------------
 
     /** The value of a key; empty if there is none or it has expired. */
-    Optional<StoredValue> get(ByteString key) {
+    public Optional<StoredValue> get(ByteString key) {
         return row(key).filter(stored -> !isExpired(stored));
     }
 
     /** The version of a key; 0 if it is missing. */
-    long versionOf(ByteString key) {
+    public long versionOf(ByteString key) {
         return Conditions.versionOf(get(key));
     }
 
-    /** The value of a field; empty if the key holds no hash with such a field. */
-    Optional<ByteString> field(ByteString key, ByteString name) {
-        return get(key).flatMap(hash -> fields(key).value(name));
-    }
+
 
     /** The fields of a key that holds a hash. */
-    HashFields fields(ByteString key) {
+    public HashFields fields(ByteString key) {
         return new HashFields(rows, key);
     }
 
@@ -95,16 +111,13 @@ final class KeySpace {
         return revision + 1;
     }
 
-    /**
-     * The expiry time of a value that is written now; 0: never.
-     *
-     * @param expiresAtMillis used instead of the time to live, unless it is 0
-     */
-    long expiresAt(long timeToLiveMillis, long expiresAtMillis) {
-        if (expiresAtMillis != 0) {
-            // The expiry index knows no times before 1970.
-            return Math.max(1, expiresAtMillis);
-        }
+    /** The time by which keys expire, in milliseconds since 1970. It stands still during an operation. */
+    public long nowMillis() {
+        return timestampMillis;
+    }
+
+    /** The expiry time of a value that is written now; 0: never, as for a time to live of 0. */
+    public long expiresAt(long timeToLiveMillis) {
         if (timeToLiveMillis == 0) {
             return 0;
         }
@@ -113,10 +126,16 @@ final class KeySpace {
         return timeToLiveMillis < 0 || expires < timestampMillis ? Long.MAX_VALUE : expires;
     }
 
+    /** The expiry time of a key that is changed: an existing key keeps its own, a new one gets the time to live. */
+    public long keptExpiry(ByteString key, long timeToLiveMillis) {
+        var current = get(key);
+        return current.isPresent() ? current.get().getExpiresAtMillis() : expiresAt(timeToLiveMillis);
+    }
+
     // ---- writing ------------------------------------------------------------------------------------------------
 
     /** Replaces whatever the key holds. */
-    void put(ByteString key, ByteString value, long expiresAtMillis) {
+    public void put(ByteString key, ByteString value, long expiresAtMillis) {
         var change = change(Change.Kind.SET, key).setValue(value).setExpiresAtMillis(expiresAtMillis);
         if (mayHoldHashes || expiresAtMillis != 0) {
             row(key).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
@@ -130,7 +149,7 @@ final class KeySpace {
      * @param changed the fields with their new values; a field without a value is deleted
      * @param fieldCount the number of fields that the hash has afterwards, at least 1
      */
-    void putFields(ByteString key, Collection<HashField> changed, long fieldCount, long expiresAtMillis) {
+    public void putFields(ByteString key, Collection<HashField> changed, long fieldCount, long expiresAtMillis) {
         // Otherwise the hash would inherit the fields of the expired one, here and for watchers.
         row(key).filter(this::isExpired).ifPresent(expired -> delete(key, expired, Change.Kind.EXPIRED));
         var change = change(Change.Kind.FIELDS_CHANGED, key)
@@ -142,18 +161,26 @@ final class KeySpace {
         add(change);
     }
 
-    /** Changes the expiry time of a key that exists. The change repeats the value, because the row has both. */
-    void expire(ByteString key, long expiresAtMillis) {
-        var old = get(key).orElseThrow();
+    /**
+     * Changes the expiry time of a key. The change repeats the value, because the row has both.
+     *
+     * @return false, without a write, if the key is missing or has this expiry time already
+     */
+    public boolean expire(ByteString key, long expiresAtMillis) {
+        var old = get(key).orElse(null);
+        if (old == null || old.getExpiresAtMillis() == expiresAtMillis) {
+            return false;
+        }
         var change = change(Change.Kind.EXPIRY_CHANGED, key)
                 .setValue(old.getValue())
                 .setFieldCount(old.getFields())
                 .setExpiresAtMillis(expiresAtMillis);
         add(replaceExpiry(old, change));
+        return true;
     }
 
     /** Deletes a key. This counts as a write even if the key is missing. */
-    void delete(ByteString key) {
+    public void delete(ByteString key) {
         hasWritten = true;
         get(key).ifPresent(old -> delete(key, old, Change.Kind.DELETE));
     }
@@ -163,7 +190,7 @@ final class KeySpace {
     }
 
     /** Deletes all keys of a span that is not empty. Their entries stay in the expiry index until they are due. */
-    void deleteRange(KeySpan span) {
+    public void deleteRange(KeySpan span) {
         add(change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to()).setDropsAllFields(mayHoldHashes));
     }
 
@@ -229,6 +256,9 @@ final class KeySpace {
     }
 
     private void log(Change.Builder builder) {
+        if (isReadOnly) {
+            throw new IllegalStateException("a read has tried to write");
+        }
         var change = builder.build();
         cachedKey = null;
         rows.countLogged(CodedOutputStream.computeMessageSize(Effects.CHANGES_FIELD_NUMBER, change));

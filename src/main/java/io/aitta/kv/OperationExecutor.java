@@ -1,21 +1,18 @@
 package io.aitta.kv;
 
-import io.aitta.common.SizeLimits;
+import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteOutcome;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.SetOutcome;
-import io.aitta.proto.v1.ErrorReason;
 
-/** Applies one operation, by itself or as part of a transaction. */
+/** Applies one operation. */
 final class OperationExecutor {
     private final KeySpace keys;
     private final KeyWrites writes;
@@ -34,16 +31,15 @@ final class OperationExecutor {
                 case SET -> outcome.setSet(set(operation.getSet()));
                 case DELETE -> outcome.setDelete(delete(operation.getDelete()));
                 case TRANSACTION ->
-                    outcome.setTransaction(new TransactionExecutor(keys, writes, this).run(operation.getTransaction()));
+                    outcome.setTransaction(
+                            new TransactionExecutor(keys, writes).run(operation.getTransaction()));
                 case APPEND -> outcome.setAppend(writes.append(operation.getAppend()));
                 case INCREMENT -> outcome.setIncrement(writes.increment(operation.getIncrement()));
                 case EXPIRE -> outcome.setExpire(writes.expire(operation.getExpire()));
                 case DELETE_RANGE -> outcome.setDeleteRange(deleteRange(operation.getDeleteRange()));
                 case REMOVE_EXPIRED -> outcome.setRemoveExpired(removeExpired(operation.getRemoveExpired()));
                 case HASH_SET -> outcome.setHashSet(writes.setFields(operation.getHashSet()));
-                case HASH_DELETE -> outcome.setHashDelete(writes.deleteFields(operation.getHashDelete()));
-                case MOVE -> outcome.setMove(writes.move(operation.getMove()));
-                case GET -> outcome.setGet(get(operation.getGet()));
+                case REDIS -> outcome.setRedis(DataCommands.run(operation.getRedis(), keys));
                 case MARKER -> outcome.setMarker(true);
                 case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
             }
@@ -58,7 +54,7 @@ final class OperationExecutor {
         if (set.hasCondition() || set.getReturnPrevious()) {
             var current = keys.get(set.getKey());
             if (set.getReturnPrevious()) {
-                KeyWrites.valueOf(current);
+                Strings.valueOf(current);
                 current.ifPresent(outcome::setPrevious);
             }
             if (set.hasCondition() && !Conditions.holds(set.getCondition(), current)) {
@@ -75,7 +71,7 @@ final class OperationExecutor {
         var current = keys.get(delete.getKey());
         var outcome = DeleteOutcome.newBuilder().setExisted(current.isPresent());
         if (delete.getReturnPrevious()) {
-            KeyWrites.valueOf(current);
+            Strings.valueOf(current);
             current.ifPresent(outcome::setPrevious);
         }
         if (!delete.hasCondition() || Conditions.holds(delete.getCondition(), current)) {
@@ -111,15 +107,5 @@ final class OperationExecutor {
                 .build();
     }
 
-    private GetOutcome get(GetOperation get) throws Rejected {
-        var outcome = keys.get(get.getKey())
-                .map(value -> FieldReads.outcome(get, value, keys.fields(get.getKey())))
-                .orElse(GetOutcome.getDefaultInstance());
-        if (outcome.getSerializedSize() > SizeLimits.OUTCOME) {
-            throw new Rejected(
-                    ErrorReason.RESPONSE_TOO_LARGE,
-                    "the fields have more than " + SizeLimits.OUTCOME + " bytes; get fewer");
-        }
-        return outcome;
-    }
+
 }

@@ -25,7 +25,7 @@ final class OperationKeys {
         };
     }
 
-    /** The key of an operation with one key, and the old key of a move; empty for other operations. */
+    /** The key of an operation with one key; empty for other operations. */
     static ByteString keyOf(Operation operation) {
         return switch (operation.getKindCase()) {
             case SET -> operation.getSet().getKey();
@@ -34,10 +34,7 @@ final class OperationKeys {
             case INCREMENT -> operation.getIncrement().getKey();
             case EXPIRE -> operation.getExpire().getKey();
             case HASH_SET -> operation.getHashSet().getKey();
-            case HASH_DELETE -> operation.getHashDelete().getKey();
-            case MOVE -> operation.getMove().getKey();
-            case GET -> operation.getGet().getKey();
-            case TRANSACTION, DELETE_RANGE, REMOVE_EXPIRED, MARKER, KIND_NOT_SET -> ByteString.EMPTY;
+            case TRANSACTION, REDIS, DELETE_RANGE, REMOVE_EXPIRED, MARKER, KIND_NOT_SET -> ByteString.EMPTY;
         };
     }
 
@@ -65,10 +62,12 @@ final class OperationKeys {
 
     private static void forEach(Operation operation, Consumer<ByteString> action) {
         switch (operation.getKindCase()) {
-            case SET, DELETE, APPEND, INCREMENT, EXPIRE, HASH_SET, HASH_DELETE, GET -> action.accept(keyOf(operation));
-            case MOVE -> {
-                action.accept(keyOf(operation));
-                action.accept(operation.getMove().getTo());
+            case SET, DELETE, APPEND, INCREMENT, EXPIRE, HASH_SET -> action.accept(keyOf(operation));
+            // The name and the first argument, which is the key of most commands.
+            case REDIS -> {
+                for (var command : operation.getRedis().getCommandsList()) {
+                    command.getArgumentsList().subList(0, Math.min(2, command.getArgumentsCount())).forEach(action);
+                }
             }
             case TRANSACTION -> forEach(operation.getTransaction(), action);
             // The content of the range does not matter, and the expiry index finds the expired keys.
@@ -81,7 +80,7 @@ final class OperationKeys {
         transaction.getComparesList().forEach(compare -> action.accept(compare.getKey()));
         transaction.getThenWritesList().forEach(write -> action.accept(keyOf(write)));
         transaction.getElseWritesList().forEach(write -> action.accept(keyOf(write)));
-        transaction.getOperationsList().forEach(operation -> forEach(operation, action));
+        
     }
 
     private static void add(CRC32C crc, DeleteRangeOperation range) {

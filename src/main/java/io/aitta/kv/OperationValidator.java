@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.HashField;
@@ -39,16 +40,16 @@ final class OperationValidator {
                 yield hasKey && (!delete.hasCondition() || isComplete(delete.getCondition()));
             }
             case TRANSACTION -> isComplete(operation.getTransaction());
-            case APPEND, INCREMENT, EXPIRE, GET -> hasKey;
+            case APPEND, INCREMENT, EXPIRE -> hasKey;
             // A range without limits has all keys.
             case DELETE_RANGE -> true;
             case REMOVE_EXPIRED -> isComplete(operation.getRemoveExpired());
-            case MOVE -> hasKey && !operation.getMove().getTo().isEmpty();
+            case REDIS -> DataCommands.isComplete(operation.getRedis());
             case HASH_SET ->
                 hasKey
                         && operation.getHashSet().getFieldsCount() > 0
                         && operation.getHashSet().getFieldsList().stream().allMatch(HashField::hasValue);
-            case HASH_DELETE -> hasKey && operation.getHashDelete().getFieldsCount() > 0;
+            
             case MARKER -> !operation.getMarker().isEmpty();
             case KIND_NOT_SET -> false;
         };
@@ -67,18 +68,10 @@ final class OperationValidator {
                         .allMatch(compare -> !compare.getKey().isEmpty()
                                 && compare.getExpectedCase() != Compare.ExpectedCase.EXPECTED_NOT_SET)
                 && transaction.getThenWritesList().stream().allMatch(OperationValidator::isComplete)
-                && transaction.getElseWritesList().stream().allMatch(OperationValidator::isComplete)
-                && transaction.getOperationsList().stream().allMatch(OperationValidator::canBePart);
+                && transaction.getElseWritesList().stream().allMatch(OperationValidator::isComplete);
     }
 
-    private static boolean canBePart(Operation operation) {
-        return isComplete(operation)
-                && !operation.hasSession()
-                && !operation.hasTransaction()
-                && !operation.hasDeleteRange()
-                && !operation.hasRemoveExpired()
-                && !operation.hasMarker();
-    }
+
 
     private static boolean isComplete(TransactionWrite write) {
         return !OperationKeys.keyOf(write).isEmpty();

@@ -2,7 +2,9 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
+import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.DeleteOperation;
@@ -156,37 +158,30 @@ public final class Operations {
     }
 
     /**
-     * Whether an encoded operation can make the data larger. Only transactions are decoded for this. False for bytes
-     * that do not decode, because they will be rejected when they are applied.
+     * Whether an encoded operation can make the data larger. Only transactions and Redis commands are decoded for this.
+     * False for bytes that do not decode, because they will be rejected when they are applied.
      */
     public static boolean adds(byte[] encoded) {
         // The kind is encoded first, because session, the only other field, has a higher number.
-        int kind = encoded.length == 0 ? 0 : WireFormat.getTagFieldNumber(encoded[0]);
-        return kind == Operation.TRANSACTION_FIELD_NUMBER ? transactionAdds(encoded) : adds(kind);
-    }
-
-    private static boolean adds(int kind) {
-        return switch (kind) {
+        return switch (encoded.length == 0 ? 0 : WireFormat.getTagFieldNumber(encoded[0])) {
             case Operation.SET_FIELD_NUMBER,
                     Operation.APPEND_FIELD_NUMBER,
                     Operation.INCREMENT_FIELD_NUMBER,
-                    Operation.HASH_SET_FIELD_NUMBER,
-                    Operation.MOVE_FIELD_NUMBER -> true;
+                    Operation.HASH_SET_FIELD_NUMBER -> true;
+            case Operation.TRANSACTION_FIELD_NUMBER, Operation.REDIS_FIELD_NUMBER ->
+                OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
+                        .filter(operation -> adds(operation.getTransaction()) || DataCommands.adds(operation.getRedis()))
+                        .isPresent();
             default -> false;
         };
     }
 
-    private static boolean transactionAdds(byte[] encoded) {
-        try {
-            var transaction = Operation.parseFrom(encoded).getTransaction();
-            return Stream.of(transaction.getThenWritesList(), transaction.getElseWritesList())
-                            .flatMap(List::stream)
-                            .anyMatch(write -> write.hasSet() || write.hasAppend() || write.hasIncrement())
-                    || transaction.getOperationsList().stream()
-                            .anyMatch(operation -> adds(operation.getKindCase().getNumber()));
-        } catch (InvalidProtocolBufferException corrupt) {
-            return false;
-        }
+
+
+    private static boolean adds(TransactionOperation transaction) {
+        return Stream.of(transaction.getThenWritesList(), transaction.getElseWritesList())
+                .flatMap(List::stream)
+                .anyMatch(write -> write.hasSet() || write.hasAppend() || write.hasIncrement());
     }
 
     /** @param operation without a session */

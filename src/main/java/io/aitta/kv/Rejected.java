@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.v1.ErrorReason;
@@ -8,7 +9,7 @@ import io.aitta.proto.v1.ErrorReason;
  * Thrown if an operation cannot be applied to the current state, before any of its changes are kept. It has no stack
  * trace.
  */
-final class Rejected extends Exception {
+public final class Rejected extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final ErrorReason reason;
@@ -16,6 +17,17 @@ final class Rejected extends Exception {
     Rejected(ErrorReason reason, String message) {
         super(message, null, false, false);
         this.reason = reason;
+    }
+
+    /** The rejection of a transaction whose outcome would exceed {@link SizeLimits#OUTCOME}. */
+    public static Rejected resultsTooLarge() {
+        return new Rejected(
+                ErrorReason.RESPONSE_TOO_LARGE,
+                "the results of the transaction have more than " + SizeLimits.OUTCOME + " bytes; get less");
+    }
+
+    public ErrorReason reason() {
+        return reason;
     }
 
     /** The same rejection, with the name of the part in which it happened. */

@@ -5,26 +5,24 @@ import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionOutcome;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
-import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 
 /**
  * Runs a transaction: first its comparisons, then its writes. Each write sees the earlier ones, and all have the same
- * version. If one of the writes is rejected, the whole transaction is undone. A transaction can also contain complete
- * operations. If one of these is rejected, the others are still done.
+ * version. If one of the writes is rejected, the whole transaction is undone.
  */
 final class TransactionExecutor {
 
     private final KeySpace keys;
     private final KeyWrites writes;
-    private final OperationExecutor operations;
+    
     private final TransactionOutcome.Builder outcome = TransactionOutcome.newBuilder();
     private long resultBytes;
 
-    TransactionExecutor(KeySpace keys, KeyWrites writes, OperationExecutor operations) {
+    TransactionExecutor(KeySpace keys, KeyWrites writes) {
         this.keys = keys;
         this.writes = writes;
-        this.operations = operations;
+        
     }
 
     TransactionOutcome run(TransactionOperation transaction) throws Rejected {
@@ -35,7 +33,7 @@ final class TransactionExecutor {
         outcome.setSucceeded(succeeded);
         if (succeeded) {
             write(transaction.getThenWritesList(), "then");
-            operate(transaction);
+            
         } else {
             write(transaction.getElseWritesList(), "else");
         }
@@ -57,20 +55,12 @@ final class TransactionExecutor {
         }
     }
 
-    private void operate(TransactionOperation transaction) throws Rejected {
-        for (var operation : transaction.getOperationsList()) {
-            var result = operations.apply(operation);
-            outcome.addOutcomes(result);
-            requireCapacity(result.getSerializedSize());
-        }
-    }
+
 
     private void requireCapacity(int moreResultBytes) throws Rejected {
         resultBytes += moreResultBytes;
         if (resultBytes > SizeLimits.OUTCOME) {
-            throw new Rejected(
-                    ErrorReason.RESPONSE_TOO_LARGE,
-                    "the results of the transaction have more than " + SizeLimits.OUTCOME + " bytes; get less");
+            throw Rejected.resultsTooLarge();
         }
     }
 
@@ -86,7 +76,7 @@ final class TransactionExecutor {
                 result.setNumber(writes.increment(write.getIncrement()).getValue());
             case EXPIRE -> writes.expire(write.getExpire());
             case GET -> {
-                KeyWrites.valueOf(before);
+                Strings.valueOf(before);
                 before.ifPresent(result::setValue);
             }
             case KIND_NOT_SET -> throw new AssertionError("a write without a kind is rejected earlier");

@@ -10,6 +10,7 @@ import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.List;
 import java.util.Map;
@@ -147,6 +148,12 @@ public final class FakePartitions implements PartitionAccess {
         return contents;
     }
 
+    private static long bulkBytes(RedisReply reply) {
+        return reply.getKind() == RedisReply.Kind.BULK
+                ? reply.getText().size()
+                : reply.getElementsList().stream().mapToLong(FakePartitions::bulkBytes).sum();
+    }
+
     private State state(PartitionId partition) {
         return states.computeIfAbsent(partition, unused -> new State());
     }
@@ -165,7 +172,7 @@ public final class FakePartitions implements PartitionAccess {
             long now = nowMillis();
             var outcomes = gets.stream().map(get -> stored.get(get, now)).toList();
             outcomes.forEach(outcome ->
-                    valueBytesRead.addAndGet(outcome.getValue().getValue().size()));
+                    valueBytesRead.addAndGet(outcome.getValue().getValue().size() + bulkBytes(outcome.getRedis())));
             return new GetReply.Found(outcomes, index, new NodeId("n1"));
         }
 

@@ -4,12 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.proto.record.v1.HashField;
-import io.aitta.proto.record.v1.KeyMoveOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Collections;
 import java.util.List;
@@ -68,14 +65,10 @@ class EntryLimitsTest {
     @Test
     void aTransactionThatReadsTooMuchIsStoppedAndHasNoEffect() {
         storeLargeValues(TOO_MANY + 10);
-        var transaction = TransactionOperation.newBuilder();
-        IntStream.range(0, TOO_MANY + 10)
-                .forEach(i ->
-                        transaction.addOperationsBuilder().getDeleteBuilder().setKey(key(i)));
+        var deletes = IntStream.range(0, TOO_MANY + 10).mapToObj(i -> Commands.command("del", key(i))).toList();
         state.readBytes = 0;
 
-        var outcome = state.apply(2, Operations.transaction(transaction.build(), null))
-                .get(0);
+        var outcome = state.apply(2, Commands.write(Commands.multi(deletes))).get(0);
 
         assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(state.readBytes).isLessThan(SizeLimits.OPERATION_READS + 2L * LARGE.size());
@@ -93,16 +86,13 @@ class EntryLimitsTest {
         set.getHashSetBuilder().setKey(longKey);
         var ofLongKey = Operations.encode(set, null);
         set.getHashSetBuilder().setKey(HASH);
-        var copy = KeyMoveOperation.newBuilder().setKey(HASH).setTo(longKey).setKeep(true);
+        
 
         var outcomes = state.apply(
-                1,
-                ofLongKey,
-                Operations.encode(set, null),
-                Operations.encode(Operation.newBuilder().setMove(copy), null));
+                1, ofLongKey, Operations.encode(set, null), Commands.write("copy", HASH, longKey));
 
         assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
-        assertThat(outcomes.get(1).getHashSet().getAdded()).isEqualTo(10_000);
+        assertThat(state.fields().get(HASH)).hasSize(10_000);
         assertThat(outcomes.get(2).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(state.fields()).containsOnlyKeys(HASH);
     }
@@ -110,11 +100,10 @@ class EntryLimitsTest {
     @Test
     void aHashOfLargeFieldsIsNeitherCopiedNorReadToItsEndButCanBeDeleted() {
         storeLargeFields(100);
-        var copy = KeyMoveOperation.newBuilder().setKey(HASH).setTo(key(0)).setKeep(true);
+        
         state.readBytes = 0;
 
-        var outcomes = state.apply(
-                2, Operations.encode(Operation.newBuilder().setMove(copy), null), Operations.delete(HASH, null));
+        var outcomes = state.apply(2, Commands.write("copy", HASH, key(0)), Operations.delete(HASH, null));
 
         assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(outcomes.get(1).getDelete().getExisted()).isTrue();
@@ -125,13 +114,10 @@ class EntryLimitsTest {
     @Test
     void aPageOfNamesEndsWhenTheValuesReadForItAreMany() {
         storeLargeFields(3);
-        var get = Operation.newBuilder();
-        get.getGetBuilder().setKey(HASH).getPageBuilder().setNamesOnly(true);
+        var page = state.apply(2, Commands.write("hkeys", HASH)).get(0).getRedis();
 
-        var page = state.apply(2, Operations.encode(get, null)).get(0).getGet();
-
-        assertThat(page.getFieldsList()).hasSize(1).noneMatch(HashField::hasValue);
-        assertThat(page.getMore()).isTrue();
+        assertThat(Commands.texts(page)).containsExactly("k0");
+        assertThat(page.hasNext()).isTrue();
     }
 
     /** The largest changes, the largest outcome, and the end of all other sessions with all their rows. */
@@ -147,24 +133,14 @@ class EntryLimitsTest {
                             .toList());
         }
         storeLargeValues(1);
-        var transaction = TransactionOperation.newBuilder();
-        transaction.addOperationsBuilder().getGetBuilder().setKey(key(0));
-        for (int i = 1; i <= 2; i++) {
-            transaction
-                    .addOperationsBuilder()
-                    .getAppendBuilder()
-                    .setKey(key(i))
-                    .setOffset(499_000)
-                    .setMaxValueBytes(LARGE.size());
-        }
+        var transaction = Commands.multi(List.of(
+                Commands.command("get", key(0)),
+                Commands.command("setrange", key(1), 499_000, "x"),
+                Commands.command("setrange", key(2), 499_000, "x")));
 
-        var outcome = state.apply(
-                2 * SessionTable.MAX_UNUSED_MILLIS,
-                Operations.transaction(
-                        transaction.build(),
-                        stamp("c", 1).toBuilder().setStartedMillis(5).build()));
+        var outcome = state.apply(2 * SessionTable.MAX_UNUSED_MILLIS, Operations.encode(Operation.newBuilder().setRedis(transaction), stamp("c", 1).toBuilder().setStartedMillis(5).build()));
 
-        assertThat(outcome).allMatch(Outcome::hasTransaction);
+        assertThat(outcome).allMatch(Outcome::hasRedis);
         assertThat(state.sessionRows()).hasSize(1);
         assertThat(state.entries.get(0).length).isBetween(1_600_000, SizeLimits.ENTRY);
     }

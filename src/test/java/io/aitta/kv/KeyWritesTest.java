@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
@@ -128,105 +127,16 @@ class KeyWritesTest {
                 .isEqualTo(6);
     }
 
-    @Test
-    void bytesAreWrittenIntoTheMiddleAndWhatIsMissingBeforeThemIsZero() {
-        apply(1, Operations.set(bytes("k"), bytes("Hello World"), null));
-        assertThat(apply(2, write(6, "Redis")).getAppend().getLength()).isEqualTo(11);
-        assertThat(state.read("k")).contains("Hello Redis");
-        assertThat(apply(3, write(0, "J")).getAppend().getLength()).isEqualTo(11);
-        assertThat(apply(4, write(13, "!")).getAppend().getLength()).isEqualTo(14);
-        assertThat(state.read("k")).contains("Jello Redis\0\0!");
-        assertThat(apply(5, write(-1, "!")).getRejected().getReason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE);
-    }
 
-    private static byte[] write(long offset, String value) {
-        var append = Operation.newBuilder();
-        append.getAppendBuilder()
-                .setKey(bytes("k"))
-                .setValue(bytes(value))
-                .setOffset(offset)
-                .setMaxValueBytes(100);
-        return Operations.encode(append, null);
-    }
 
-    @Test
-    void aSetKeepsTheTimeToLiveOrNamesItsEnd() {
-        var set = Operation.newBuilder();
-        set.getSetBuilder().setKey(bytes("k")).setValue(bytes("1")).setExpiresAtMillis(1500);
-        apply(1000, Operations.encode(set, null));
-        set.getSetBuilder().clearExpiresAtMillis().setKeepTimeToLive(true).setValue(bytes("2"));
-        apply(1001, Operations.encode(set, null));
-        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("2", 2, 1500));
-        apply(1500, Operations.encode(set, null));
-        assertThat(state.values().get(bytes("k"))).isEqualTo(stored("2", 3, 0));
-    }
 
-    @ParameterizedTest
-    @CsvSource({
-        "10.5, 0.1, 10.6",
-        "5.0e3, 2.0e2, 5200",
-        "3, 1.000000000000000005, 4",
-        "1, -1.1, -0.1",
-        "-1, 1, 0",
-        "+.5, 5., 5.5",
-        "17179869184, 1.5, 17179869185.5",
-        "1e-30, 0, 0"
-    })
-    void decimalNumbersAreAddedAndWrittenAsRedisWritesThem(String value, String amount, String sum) {
-        apply(1, Operations.set(bytes("k"), bytes(value), null));
-        assertThat(apply(2, add(amount)).getIncrement().getDecimal()).isEqualTo(sum);
-        assertThat(state.read("k")).contains(sum);
-    }
 
-    @ParameterizedTest
-    @CsvSource({
-        "1, 1e999999999, NOT_A_NUMBER",
-        "1e400, 1, NOT_A_NUMBER",
-        "x, 1, NOT_A_NUMBER",
-        "' 1', 1, NOT_A_NUMBER",
-        "9e307, 9.9e307, OVERFLOW"
-    })
-    void whatIsNoDecimalNumberOrTooLargeIsRejected(String value, String amount, ErrorReason reason) {
-        apply(1, Operations.set(bytes("k"), bytes(value), null));
-        assertThat(reason(add(amount))).isEqualTo(reason);
-    }
 
-    private static byte[] add(String decimal) {
-        var increment = Operation.newBuilder();
-        increment.getIncrementBuilder().setKey(bytes("k")).setDecimal(decimal);
-        return Operations.encode(increment, null);
-    }
 
-    @ParameterizedTest
-    @CsvSource({
-        "0, NX, 1500, true",
-        "1200, NX, 1500, false",
-        "0, XX, 1500, false",
-        "1200, XX, 1500, true",
-        "0, GT, 1500, false",
-        "1200, GT, 1500, true",
-        "1200, GT, 1100, false",
-        "1200, GT, 1200, false",
-        "0, LT, 1500, true",
-        "1200, LT, 1500, false",
-        "1200, LT, 1100, true",
-        "1200, LT, 0, false"
-    })
-    void anotherTimeToLiveMayDependOnThePresentOne(long before, String option, long after, boolean applies) {
-        apply(1000, Operations.set(bytes("k"), bytes("1"), before == 0 ? 0 : before - 1000, null));
-        var expire = Operation.newBuilder();
-        expire.getExpireBuilder()
-                .setKey(bytes("k"))
-                .setExpiresAtMillis(after)
-                .setOnlyWithoutExpiry(option.equals("NX"))
-                .setOnlyWithExpiry(option.equals("XX"))
-                .setOnlyLater(option.equals("GT"))
-                .setOnlyEarlier(option.equals("LT"));
-        var outcome = apply(1000, Operations.encode(expire, null)).getExpire();
-        assertThat(outcome.getNotApplied()).isEqualTo(!applies);
-        assertThat(outcome.getPreviousExpiresAtMillis()).isEqualTo(before);
-        assertThat(state.values().get(bytes("k")).getExpiresAtMillis()).isEqualTo(applies ? after : before);
-    }
+
+
+
+
 
     @Test
     void anIncrementCountsFromZeroAndKeepsTheTimeToLive() {

@@ -144,9 +144,11 @@ public final class MemoryState implements RowReader {
 
     /** The outcome of a get at {@code nowMillis}. */
     public GetOutcome get(GetOperation get, long nowMillis) {
-        return stored(get.getKey(), nowMillis)
-                .map(value -> FieldReads.outcome(get, value, new HashFields(this, get.getKey())))
-                .orElse(GetOutcome.getDefaultInstance());
+        if (!Queries.needsOnlyValue(get)) {
+            return Queries.serve(get, this, nowMillis);
+        }
+        var row = Optional.ofNullable(rows.get(RowLayout.value(get.getKey())));
+        return Queries.serve(get, row.map(bytes -> parse(StoredValue.parser(), bytes)), nowMillis);
     }
 
     Optional<String> read(String key) {

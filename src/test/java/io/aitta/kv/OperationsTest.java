@@ -9,6 +9,7 @@ import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class OperationsTest {
@@ -46,15 +47,21 @@ class OperationsTest {
         transaction.addElseWrites(set);
         assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
                 .isTrue();
+        }
+
+    @Test
+    void aRedisRequestAddsIfAnyOfItsCommandsDoes() {
+        var delete = Commands.command("hdel", KEY, KEY);
+        var set = Commands.command("hset", KEY, KEY, KEY);
+
+        assertThat(Operations.adds(Commands.write(Commands.request(delete)))).isFalse();
+        assertThat(Operations.adds(Commands.write(Commands.request(set)))).isTrue();
+        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, delete))))).isFalse();
+        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, set))))).isTrue();
+        assertThat(Operations.adds(Commands.write("nosuch"))).isFalse();
+
         var fields = Operation.newBuilder();
-        fields.getHashDeleteBuilder().setKey(KEY).addFields(KEY);
-        transaction.clearElseWrites().addOperations(fields);
-        assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
-                .isFalse();
         fields.getHashSetBuilder().setKey(KEY);
-        transaction.addOperations(fields);
-        assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
-                .isTrue();
         assertThat(Operations.adds(Operations.encode(fields, SESSION))).isTrue();
     }
 }

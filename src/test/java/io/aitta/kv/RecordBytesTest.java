@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
@@ -13,6 +14,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
@@ -73,52 +75,24 @@ class RecordBytesTest {
                 .getHashSetBuilder()
                 .setKey(KEY)
                 .addFields(HashField.newBuilder().setName(name).setValue(value))
-                .setOnlyMissing(true)
                 .setTimeToLiveMillis(1000);
         assertThat(hex(Operations.encode(operation, null)))
-                .isEqualTo("4a10" + "0a016b" + "1206" + "0a0166" + "120176" + "1801" + "20e807");
-        operation.getHashDeleteBuilder().setKey(KEY).addFields(name);
-        assertThat(hex(Operations.encode(operation, null))).isEqualTo("5206" + "0a016b" + "120166");
-        operation.getMoveBuilder().setKey(KEY).setTo(value).setKeep(true).setOnlyMissing(true);
-        assertThat(hex(Operations.encode(operation, null))).isEqualTo("5a0a" + "0a016b" + "120176" + "1801" + "2001");
-        operation.getGetBuilder().setKey(KEY).addFields(name);
-        operation
-                .getGetBuilder()
-                .getPageBuilder()
-                .setAfter(ByteString.EMPTY)
-                .setMaxFields(2)
-                .setNamesOnly(true);
-        operation.getGetBuilder().setWithoutValue(true);
+                .isEqualTo("4a0e" + "0a016b" + "1206" + "0a0166" + "120176" + "20e807");
+
+        var request = operation.getRedisBuilder().setTransaction(true);
+        request.addCommandsBuilder().addArguments(KEY).setCursor(name).setMaxItems(2);
+        request.addWatchedBuilder().setKey(KEY).setVersion(3);
+        request.getTableBuilder().setDefaultTimeToLiveMillis(1).setMaxKeyBytes(2).setMaxValueBytes(3).setMaxNameBytes(4).setIsDefault(true);
         assertThat(hex(Operations.encode(operation, null)))
-                .isEqualTo("6210" + "0a016b" + "120166" + "1a06" + "0a00" + "1002" + "1801" + "2001");
-        operation.getAppendBuilder().setKey(KEY).setValue(value).setOffset(0);
-        assertThat(hex(Operations.encode(operation, null))).isEqualTo("2208" + "0a016b" + "120176" + "2800");
-        operation.getIncrementBuilder().setKey(KEY).setDecimal("1").setField(name);
-        assertThat(hex(Operations.encode(operation, null))).isEqualTo("2a09" + "0a016b" + "220131" + "2a0166");
-        operation
-                .getSetBuilder()
-                .setKey(KEY)
-                .setValue(value)
-                .setKeepTimeToLive(true)
-                .setExpiresAtMillis(1000);
-        assertThat(hex(Operations.encode(operation, null))).isEqualTo("0a0b" + "0a016b" + "120176" + "3001" + "38e807");
-        operation
-                .getExpireBuilder()
-                .setKey(KEY)
-                .setExpiresAtMillis(1000)
-                .setOnlyWithoutExpiry(true)
-                .setOnlyWithExpiry(true)
-                .setOnlyLater(true)
-                .setOnlyEarlier(true)
-                .setReturnValue(true);
-        assertThat(hex(Operations.encode(operation, null)))
-                .isEqualTo("3210" + "0a016b" + "18e807" + "2001" + "2801" + "3001" + "3801" + "4001");
-        operation
-                .getTransactionBuilder()
-                .addOperationsBuilder()
-                .getDeleteBuilder()
-                .setKey(KEY);
-        assertThat(hex(Operations.encode(operation, null))).isEqualTo("1a07" + "2205" + "1203" + "0a016b");
+                .isEqualTo("521f" + "0a08" + "0a016b" + "120166" + "1802" + "120a" + "08011002180320042801" + "1801" + "2205" + "0a016b" + "1003");
+
+        var reply = Replies.array()
+                .addElements(Replies.bulk(value))
+                .addElements(Replies.integer(-1))
+                .addElements(Replies.NIL)
+                .setNext(name);
+        assertThat(hex(Outcome.newBuilder().setRedis(reply).build().toByteArray()))
+                .isEqualTo("5a14" + "0806" + "2205" + "0805120176" + "2204" + "08041801" + "2200" + "2a0166");
     }
 
     @Test

@@ -7,12 +7,8 @@ import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.HashDeleteOperation;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.IncrementOperation;
-import io.aitta.proto.record.v1.KeyMoveOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
@@ -23,16 +19,13 @@ import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
 import io.aitta.proto.record.v1.WriteResult;
 import io.aitta.proto.v1.ErrorReason;
-import java.math.BigDecimal;
 import java.math.BigInteger;
-import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -146,28 +139,12 @@ final class ReferenceModel {
             }
             case INCREMENT -> {
                 var increment = operation.getIncrement();
-                var sum = increment(increment, next);
-                var response = outcome.getIncrementBuilder().setVersion(next);
-                if (increment.getDecimal().isEmpty()) {
-                    response.setValue(Long.parseLong(sum));
-                } else {
-                    response.setDecimal(sum);
-                }
+                outcome.getIncrementBuilder().setVersion(next).setValue(Long.parseLong(increment(increment, next)));
                 revision = next;
             }
             case EXPIRE -> {
                 var expire = operation.getExpire();
-                var old = current(expire.getKey());
-                if (expire.getReturnValue()) {
-                    requireValue(old);
-                }
-                var response = outcome.getExpireBuilder();
-                if (old.isPresent()) {
-                    response.setExisted(true)
-                            .setPreviousExpiresAtMillis(old.get().getExpiresAtMillis())
-                            .setNotApplied(!holds(expire, old.get()));
-                    old.filter(value -> expire.getReturnValue()).ifPresent(response::setValue);
-                }
+                var response = outcome.getExpireBuilder().setExisted(current(expire.getKey()).isPresent());
                 if (expire(expire, next)) {
                     revision = next;
                 }
@@ -189,9 +166,7 @@ final class ReferenceModel {
             case REMOVE_EXPIRED -> removeExpired(operation.getRemoveExpired(), outcome);
             case TRANSACTION -> transaction(operation.getTransaction(), outcome);
             case HASH_SET -> setFields(operation.getHashSet(), next, outcome);
-            case HASH_DELETE -> deleteFields(operation.getHashDelete(), next, outcome);
-            case MOVE -> move(operation.getMove(), next, outcome);
-            case GET -> get(operation.getGet(), outcome);
+            case REDIS -> outcome.setRedis(new RedisModel(this, operation.getRedis()).run());
             case MARKER, KIND_NOT_SET -> throw new AssertionError(operation);
         }
         return outcome.build();
@@ -200,109 +175,27 @@ final class ReferenceModel {
     private void setFields(HashSetOperation set, long version, Outcome.Builder outcome) throws RejectedByModel {
         var old = current(set.getKey());
         var hash = hash(old, set.getKey());
-        int before = hash.size();
-        boolean changes = false;
-        // Only fields from before the operation count as existing, so the last field of a name wins.
-        var existing = Set.copyOf(hash.keySet());
-        for (HashField field : set.getFieldsList()) {
-            if (!set.getOnlyMissing() || !existing.contains(field.getName())) {
-                hash.put(field.getName(), field.getValue());
-                changes = true;
-            }
-        }
-        if (changes) {
-            long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(set.getTimeToLiveMillis());
-            store(set.getKey(), hash, version, expires);
-            revision = version;
-        }
-        outcome.getHashSetBuilder().setAdded(hash.size() - before).setVersion(versionOf(current(set.getKey()), 0));
+        set.getFieldsList().forEach(field -> hash.put(field.getName(), field.getValue()));
+        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(set.getTimeToLiveMillis());
+        store(set.getKey(), hash, version, expires);
+        revision = version;
+        outcome.getHashSetBuilder().setVersion(version);
     }
 
-    private void deleteFields(HashDeleteOperation delete, long version, Outcome.Builder outcome)
-            throws RejectedByModel {
-        var old = current(delete.getKey());
-        var hash = hash(old, delete.getKey());
-        int before = hash.size();
-        delete.getFieldsList().forEach(hash::remove);
-        if (hash.size() < before) {
-            revision = version;
-            if (hash.isEmpty()) {
-                delete(delete.getKey());
-            } else {
-                store(delete.getKey(), hash, version, old.get().getExpiresAtMillis());
-            }
-        }
-        outcome.getHashDeleteBuilder()
-                .setRemoved(before - hash.size())
-                .setVersion(versionOf(current(delete.getKey()), 0));
-    }
 
-    private void move(KeyMoveOperation move, long version, Outcome.Builder outcome) {
-        var old = current(move.getKey());
-        var response = outcome.getMoveBuilder().setExisted(old.isPresent());
-        if (old.isEmpty()) {
-            return;
-        }
-        if (move.getOnlyMissing() && current(move.getTo()).isPresent()) {
-            response.setNotApplied(true);
-        } else if (!move.getKey().equals(move.getTo())) {
-            var cell = old.get().toBuilder().setVersion(version).build();
-            if (cell.getFields() > 0) {
-                unindex(move.getTo());
-            }
-            hashes.remove(move.getTo());
-            if (hashes.containsKey(move.getKey())) {
-                hashes.put(move.getTo(), new TreeMap<>(hashes.get(move.getKey())));
-            }
-            putCell(move.getTo(), cell);
-            if (!move.getKeep()) {
-                delete(move.getKey());
-            }
-            revision = version;
-        }
-        response.setVersion(versionOf(current(move.getTo()), 0));
-    }
 
-    private void get(GetOperation get, Outcome.Builder outcome) throws RejectedByModel {
-        var response = outcome.getGetBuilder();
-        var value = current(get.getKey());
-        value.ifPresent(response::setValue);
-        if (value.isPresent() && get.getWithoutValue()) {
-            response.setValueLength(value.get().getValue().size())
-                    .getValueBuilder()
-                    .clearValue();
-        }
-        if (value.isEmpty() || value.get().getFields() == 0) {
-            return;
-        }
-        var hash = hash(value, get.getKey());
-        if (!get.hasPage()) {
-            for (ByteString name : get.getFieldsList()) {
-                var field = response.addFieldsBuilder().setName(name);
-                Optional.ofNullable(hash.get(name)).ifPresent(field::setValue);
-            }
-            return;
-        }
-        var page = get.getPage();
-        var rest = page.hasAfter() ? hash.tailMap(page.getAfter(), false) : hash;
-        int most = page.getMaxFields() == 0 ? Integer.MAX_VALUE : page.getMaxFields();
-        rest.entrySet().stream().limit(most).forEach(entry -> {
-            var field = response.addFieldsBuilder().setName(entry.getKey());
-            if (!page.getNamesOnly()) {
-                field.setValue(entry.getValue());
-            }
-        });
-        response.setMore(rest.size() > most);
-    }
 
-    private static void requireValue(Optional<StoredValue> cell) throws RejectedByModel {
+
+
+
+    static void requireValue(Optional<StoredValue> cell) throws RejectedByModel {
         if (cell.isPresent() && cell.get().getFields() > 0) {
             throw new RejectedByModel("WRONG_TYPE");
         }
     }
 
     /** A copy of the hash that a key holds; empty if the key is missing. */
-    private TreeMap<ByteString, ByteString> hash(Optional<StoredValue> cell, ByteString key) throws RejectedByModel {
+    TreeMap<ByteString, ByteString> hash(Optional<StoredValue> cell, ByteString key) throws RejectedByModel {
         if (cell.isPresent() && cell.get().getFields() == 0) {
             throw new RejectedByModel("WRONG_TYPE");
         }
@@ -355,11 +248,7 @@ final class ReferenceModel {
             }
             response.addResults(result);
         }
-        for (Operation operation : holds ? transaction.getOperationsList() : List.<Operation>of()) {
-            response.addOutcomes(outcomeOf(operation));
-            wrote |= revision == next;
-            revision = next - 1;
-        }
+        
         if (wrote) {
             revision = next;
             response.setVersion(next);
@@ -397,17 +286,11 @@ final class ReferenceModel {
     }
 
     private void set(SetOperation set, long version) {
-        long expires = expiry(set.getTimeToLiveMillis());
-        if (set.getKeepTimeToLive()) {
-            expires = current(set.getKey()).map(StoredValue::getExpiresAtMillis).orElse(0L);
-        } else if (set.getExpiresAtMillis() != 0) {
-            expires = set.getExpiresAtMillis();
-        }
-        store(set.getKey(), set.getValue(), version, expires);
+        store(set.getKey(), set.getValue(), version, expiry(set.getTimeToLiveMillis()));
     }
 
     /** Does not remove an expired value, which counts as missing: the removal of expired keys must still find it. */
-    private void delete(ByteString key) {
+    void delete(ByteString key) {
         if (current(key).isPresent()) {
             unindex(key);
             cells.remove(key);
@@ -418,16 +301,10 @@ final class ReferenceModel {
     private long append(AppendOperation append, long version) throws RejectedByModel {
         var old = current(append.getKey());
         requireValue(old);
-        var text = new StringBuilder(
-                old.map(StoredValue::getValue).orElse(ByteString.EMPTY).toStringUtf8());
-        int offset = append.hasOffset() ? (int) append.getOffset() : text.length();
-        int end = offset + append.getValue().size();
-        if (end > append.getMaxValueBytes()) {
+        var whole = old.map(StoredValue::getValue).orElse(ByteString.EMPTY).concat(append.getValue());
+        if (whole.size() > append.getMaxValueBytes()) {
             throw new RejectedByModel("VALUE_TOO_LARGE");
         }
-        text.setLength(Math.max(text.length(), end));
-        text.replace(offset, end, append.getValue().toStringUtf8());
-        var whole = ByteString.copyFromUtf8(text.toString());
         long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(append.getTimeToLiveMillis());
         store(append.getKey(), whole, version, expires);
         return whole.size();
@@ -437,34 +314,20 @@ final class ReferenceModel {
         var key = increment.getKey();
         var old = current(key);
         long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(increment.getTimeToLiveMillis());
-        if (increment.hasField()) {
-            var hash = hash(old, key);
-            var sum = sum(Optional.ofNullable(hash.get(increment.getField())), increment);
-            hash.put(increment.getField(), ByteString.copyFromUtf8(sum));
-            store(key, hash, version, expires);
-            return sum;
-        }
+        
         requireValue(old);
-        var sum = sum(old.map(StoredValue::getValue), increment);
+        var sum = sum(old.map(StoredValue::getValue), increment.getAmount());
         store(key, ByteString.copyFromUtf8(sum), version, expires);
         return sum;
     }
 
-    private static String sum(Optional<ByteString> old, IncrementOperation increment) throws RejectedByModel {
+    static String sum(Optional<ByteString> old, long amount) throws RejectedByModel {
         var text = old.map(ByteString::toStringUtf8).orElse("0");
-        if (!increment.getDecimal().isEmpty()) {
-            if (!text.matches("[-+]?[0-9]+([.][0-9]+)?")) {
-                throw new RejectedByModel("NOT_A_NUMBER");
-            }
-            var sum = new BigDecimal(text)
-                    .setScale(17, RoundingMode.HALF_EVEN)
-                    .add(new BigDecimal(increment.getDecimal()));
-            return sum.signum() == 0 ? "0" : sum.stripTrailingZeros().toPlainString();
-        }
+        
         if (!text.matches("-?[0-9]+") || !isWithin64Bits(new BigInteger(text))) {
             throw new RejectedByModel("NOT_A_NUMBER");
         }
-        var sum = new BigInteger(text).add(BigInteger.valueOf(increment.getAmount()));
+        var sum = new BigInteger(text).add(BigInteger.valueOf(amount));
         if (!isWithin64Bits(sum)) {
             throw new RejectedByModel("OVERFLOW");
         }
@@ -476,38 +339,26 @@ final class ReferenceModel {
     }
 
     private boolean expire(ExpireOperation expire, long version) {
-        var old = current(expire.getKey());
-        if (old.isEmpty() || !holds(expire, old.get()) || old.get().getExpiresAtMillis() == newExpiry(expire)) {
-            return false;
-        }
-        var cell = old.get().toBuilder().setVersion(version).setExpiresAtMillis(newExpiry(expire));
-        putCell(expire.getKey(), cell.build());
-        return true;
+        return expire(expire.getKey(), expiry(expire.getTimeToLiveMillis()), version);
     }
 
-    private long newExpiry(ExpireOperation expire) {
-        return expire.getExpiresAtMillis() != 0 ? expire.getExpiresAtMillis() : expiry(expire.getTimeToLiveMillis());
+    boolean expire(ByteString key, long expires, long version) {
+        var old = current(key).filter(cell -> cell.getExpiresAtMillis() != expires);
+        old.ifPresent(cell -> putCell(key, cell.toBuilder().setVersion(version).setExpiresAtMillis(expires).build()));
+        return old.isPresent();
     }
 
-    private boolean holds(ExpireOperation expire, StoredValue cell) {
-        var never = MAX.add(BigInteger.ONE);
-        long oldMillis = cell.getExpiresAtMillis();
-        long newMillis = newExpiry(expire);
-        var before = oldMillis == 0 ? never : BigInteger.valueOf(oldMillis);
-        var after = newMillis == 0 ? never : BigInteger.valueOf(newMillis);
-        return (!expire.getOnlyWithoutExpiry() || oldMillis == 0)
-                && (!expire.getOnlyWithExpiry() || oldMillis != 0)
-                && (!expire.getOnlyLater() || after.compareTo(before) > 0)
-                && (!expire.getOnlyEarlier() || after.compareTo(before) < 0);
-    }
 
-    private void store(ByteString key, ByteString value, long version, long expires) {
+
+
+
+    void store(ByteString key, ByteString value, long version, long expires) {
         var cell = StoredValue.newBuilder().setValue(value).setVersion(version).setExpiresAtMillis(expires);
         putCell(key, cell.build());
         hashes.remove(key);
     }
 
-    private void store(ByteString key, TreeMap<ByteString, ByteString> hash, long version, long expires) {
+    void store(ByteString key, TreeMap<ByteString, ByteString> hash, long version, long expires) {
         var cell = StoredValue.newBuilder()
                 .setVersion(version)
                 .setExpiresAtMillis(expires)
@@ -520,7 +371,7 @@ final class ReferenceModel {
     }
 
     /** A value that never expires leaves the old entry in the index. */
-    private void putCell(ByteString key, StoredValue cell) {
+    void putCell(ByteString key, StoredValue cell) {
         if (cell.getExpiresAtMillis() != 0) {
             unindex(key);
             expiryIndex.add(new ExpiryEntry(cell.getExpiresAtMillis(), key));
@@ -528,13 +379,13 @@ final class ReferenceModel {
         cells.put(key, cell);
     }
 
-    private void unindex(ByteString key) {
+    void unindex(ByteString key) {
         if (cells.containsKey(key)) {
             expiryIndex.remove(new ExpiryEntry(cells.get(key).getExpiresAtMillis(), key));
         }
     }
 
-    private long expiry(long timeToLive) {
+    long expiry(long timeToLive) {
         if (timeToLive == 0) {
             return 0;
         }
@@ -542,7 +393,7 @@ final class ReferenceModel {
         return unsigned.add(BigInteger.valueOf(now)).min(MAX).longValueExact();
     }
 
-    private Optional<StoredValue> current(ByteString key) {
+    Optional<StoredValue> current(ByteString key) {
         return Optional.ofNullable(cells.get(key)).filter(this::isAlive);
     }
 

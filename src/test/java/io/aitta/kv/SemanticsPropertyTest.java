@@ -10,27 +10,29 @@ import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.FieldPage;
 import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.HashDeleteOperation;
 import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.IncrementOperation;
-import io.aitta.proto.record.v1.KeyMoveOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.record.v1.TransactionOperation;
 import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.record.v1.WatchedKey;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
@@ -54,6 +56,11 @@ class SemanticsPropertyTest {
     private static final List<ByteString> KEYS = List.of(utf8("a"), utf8("ab"), utf8("b"), utf8("c"));
 
     private static final List<ByteString> FIELDS = List.of(ByteString.EMPTY, utf8("f"), utf8("ff"), utf8("g"));
+
+    /** What any replica is asked after each batch. */
+    private static final List<GetOperation> READS = Stream.of("get", "pttl", "hgetall")
+            .flatMap(name -> KEYS.stream().map(key -> Commands.read(Commands.command(name, key))))
+            .toList();
 
     private static final List<String> VALUES = List.of(
             "",
@@ -95,6 +102,11 @@ class SemanticsPropertyTest {
             assertThat(steady.expiryIndex()).containsExactlyElementsOf(model.expiryIndex);
             steady.changes.forEach(before::follow);
             assertThat(before).isEqualTo(new Followed(steady.values(), steady.fields()));
+
+            for (var read : READS) {
+                var expected = new RedisModel(model, read.getRedis()).run();
+                assertThat(withoutText(steady.get(read, model.now).getRedis())).isEqualTo(expected);
+            }
 
             restarted.reload();
             assertThat(restarted.apply(batch.timestampMillis, operations)).isEqualTo(outcomes);
@@ -140,13 +152,18 @@ class SemanticsPropertyTest {
                     var builder = outcome.toBuilder();
                     if (outcome.hasRejected()) {
                         builder.getRejectedBuilder().clearMessage();
-                    } else if (outcome.hasTransaction()) {
-                        var parts = withoutMessages(outcome.getTransaction().getOutcomesList());
-                        builder.getTransactionBuilder().clearOutcomes().addAllOutcomes(parts);
+                    } else if (outcome.hasRedis()) {
+                        builder.setRedis(withoutText(outcome.getRedis()));
                     }
                     return builder.build();
                 })
                 .toList();
+    }
+
+    private static RedisReply withoutText(RedisReply reply) {
+        var builder = reply.toBuilder().clearElements();
+        reply.getElementsList().forEach(element -> builder.addElements(withoutText(element)));
+        return (reply.getKind() == RedisReply.Kind.ERROR ? builder.clearText() : builder).build();
     }
 
     /** The state that a watcher knows from the changes it has received. */
@@ -214,6 +231,8 @@ class SemanticsPropertyTest {
     private static Arbitrary<Operation> operations() {
         return Arbitraries.oneOf(List.of(
                 ofKeys(),
+                ofRedis(),
+                ofRedis(),
                 ranges().map(range -> operation().setDeleteRange(range).build()),
                 Arbitraries.integers().between(1, 5).map(limit -> operation()
                         .setRemoveExpired(RemoveExpiredOperation.newBuilder().setLimit(limit))
@@ -221,92 +240,92 @@ class SemanticsPropertyTest {
                 Combinators.combine(
                                 compares().list().ofMaxSize(2),
                                 writes().list().ofMaxSize(4),
-                                writes().list().ofMaxSize(4),
-                                ofKeys().list().ofMaxSize(4))
-                        .as((compares, thenWrites, elseWrites, parts) -> operation()
+                                writes().list().ofMaxSize(4))
+                        .as((compares, thenWrites, elseWrites) -> operation()
                                 .setTransaction(TransactionOperation.newBuilder()
                                         .addAllCompares(compares)
                                         .addAllThenWrites(thenWrites)
-                                        .addAllElseWrites(elseWrites)
-                                        .addAllOperations(parts))
+                                        .addAllElseWrites(elseWrites))
                                 .build())));
     }
 
-    /** Operations that can also be part of a transaction. */
     private static Arbitrary<Operation> ofKeys() {
         return Arbitraries.oneOf(List.of(
                 hashSets().map(set -> operation().setHashSet(set).build()),
-                hashSets().map(set -> operation().setHashSet(set).build()),
-                Combinators.combine(keys(), fields().list().ofMinSize(1).ofMaxSize(3))
-                        .as((key, names) -> operation()
-                                .setHashDelete(HashDeleteOperation.newBuilder()
-                                        .setKey(key)
-                                        .addAllFields(names))
-                                .build()),
-                Combinators.combine(keys(), keys(), Arbitraries.of(true, false), Arbitraries.of(true, false))
-                        .as((key, to, keep, onlyMissing) -> operation()
-                                .setMove(KeyMoveOperation.newBuilder()
-                                        .setKey(key)
-                                        .setTo(to)
-                                        .setKeep(keep)
-                                        .setOnlyMissing(onlyMissing))
-                                .build()),
-                gets().map(get -> operation().setGet(get).build()),
-                Combinators.combine(
-                                sets(),
-                                conditions().injectNull(0.5),
-                                Arbitraries.of(true, false),
-                                expiryTimes(),
-                                Arbitraries.of(true, false, false))
-                        .as((set, condition, previous, expiresAt, keep) -> {
-                            var conditional = set.toBuilder()
-                                    .setReturnPrevious(previous)
-                                    .setExpiresAtMillis(expiresAt)
-                                    .setKeepTimeToLive(keep);
+                Combinators.combine(sets(), conditions().injectNull(0.5), Arbitraries.of(true, false))
+                        .as((set, condition, previous) -> {
+                            var conditional = set.toBuilder().setReturnPrevious(previous);
                             return operation()
-                                    .setSet(condition == null ? conditional : conditional.setCondition(condition));
-                        })
-                        .map(Operation.Builder::build),
+                                    .setSet(condition == null ? conditional : conditional.setCondition(condition))
+                                    .build();
+                        }),
                 Combinators.combine(deletes(), conditions().injectNull(0.5), Arbitraries.of(true, false))
                         .as((delete, condition, previous) -> {
                             var conditional = delete.toBuilder().setReturnPrevious(previous);
                             return operation()
-                                    .setDelete(condition == null ? conditional : conditional.setCondition(condition));
-                        })
-                        .map(Operation.Builder::build),
-                Combinators.combine(appends(), Arbitraries.of(0L, 1L, 3L).injectNull(0.5))
-                        .as((append, offset) -> operation()
-                                .setAppend(
-                                        offset == null
-                                                ? append
-                                                : append.toBuilder()
-                                                        .setOffset(offset)
-                                                        .build())
-                                .build()),
-                Combinators.combine(
-                                increments(),
-                                fields().injectNull(0.5),
-                                Arbitraries.of("1.5", "-2.5", "3").injectNull(0.5))
-                        .as((increment, field, decimal) -> {
-                            var any = increment.toBuilder();
-                            if (field != null) {
-                                any.setField(field);
-                            }
-                            return operation()
-                                    .setIncrement(decimal == null ? any : any.setDecimal(decimal))
+                                    .setDelete(condition == null ? conditional : conditional.setCondition(condition))
                                     .build();
                         }),
-                Combinators.combine(
-                                expires(), expiryTimes(), Arbitraries.integers().between(0, 31))
-                        .as((expire, expiresAt, flags) -> operation()
-                                .setExpire(expire.toBuilder()
-                                        .setExpiresAtMillis(expiresAt)
-                                        .setOnlyWithoutExpiry((flags & 1) != 0)
-                                        .setOnlyWithExpiry((flags & 2) != 0)
-                                        .setOnlyLater((flags & 4) != 0)
-                                        .setOnlyEarlier((flags & 8) != 0)
-                                        .setReturnValue((flags & 16) != 0))
-                                .build())));
+                appends().map(append -> operation().setAppend(append).build()),
+                increments().map(increment -> operation().setIncrement(increment).build()),
+                expires().map(expire -> operation().setExpire(expire).build())));
+    }
+
+    private static Arbitrary<Operation> ofRedis() {
+        var watched = Combinators.combine(keys(), Arbitraries.longs().between(0, 8))
+                .as((key, version) -> WatchedKey.newBuilder().setKey(key).setVersion(version).build());
+        var transactions = Combinators.combine(commands().list().ofMaxSize(4), watched.list().ofMaxSize(1))
+                .as((commands, keys) -> Commands.multi(commands).toBuilder().addAllWatched(keys).build());
+        return Combinators.combine(
+                        Arbitraries.oneOf(commands().map(Commands::request), transactions), timesToLive())
+                .as((request, timeToLive) -> {
+                    var table = Commands.TABLE.toBuilder().setDefaultTimeToLiveMillis(timeToLive).setMaxValueBytes(25);
+                    return operation().setRedis(request.toBuilder().setTable(table)).build();
+                });
+    }
+
+    private static Arbitrary<RedisCommand> commands() {
+        var parts = Combinators.combine(
+                        command("hgetall|hkeys", keys()), fields().injectNull(0.3), Arbitraries.integers().between(0, 3))
+                .as((command, cursor, most) -> {
+                    var part = command.toBuilder().setMaxItems(most);
+                    return (cursor == null ? part : part.setCursor(cursor)).build();
+                });
+        var amounts = Arbitraries.of(0L, 1L, -1L, Long.MAX_VALUE, Long.MIN_VALUE);
+        // Some of the times are in the past.
+        var times = "900|1010|1100";
+        return Arbitraries.oneOf(List.of(
+                command("get|strlen|exists|pttl|del|getdel|persist", keys()),
+                command("set", keys(), values(), "|NX|XX|IFEQ 7|IFEQ x", "|GET", "|KEEPTTL|PX 5|PXAT 900|PXAT 1100"),
+                command("msetnx", keys(), values(), keys(), values()),
+                command("append|delifeq", keys(), values()),
+                command("setrange", keys(), "0|1|3", "x|7|2.50"),
+                command("incrby", keys(), amounts),
+                command("incrbyfloat", keys(), "1.5|-2.5|3"),
+                command("getex", keys(), "PERSIST|PXAT 900|PXAT 1100"),
+                command("pexpireat", keys(), times, "|NX|XX|GT|LT|XX GT|XX LT"),
+                command("rename|renamenx|copy", keys(), keys()),
+                command("copy", keys(), keys(), "REPLACE"),
+                command("hset|hsetnx", keys(), fields(), values()),
+                command("hset", keys(), fields(), values(), fields(), values()),
+                command("hdel|hmget", keys(), fields(), fields()),
+                command("hincrby", keys(), fields(), amounts),
+                command("hincrbyfloat", keys(), fields(), "1.5|-2.5|3"),
+                parts));
+    }
+
+    /** @param pattern each an arbitrary argument, or alternatives of any number of words, as in {@code "|NX|PX 5"} */
+    private static Arbitrary<RedisCommand> command(Object... pattern) {
+        var parts = new ArrayList<Arbitrary<List<?>>>();
+        for (Object part : pattern) {
+            parts.add(
+                    part instanceof Arbitrary<?> argument
+                            ? argument.map(one -> Collections.singletonList(one))
+                            : Arbitraries.of(part.toString().split("[|]"))
+                                    .map(words -> words.isEmpty() ? List.of() : List.of(words.split(" "))));
+        }
+        return Combinators.combine(parts)
+                .as(chosen -> Commands.command(chosen.stream().flatMap(List::stream).toArray()));
     }
 
     private static Arbitrary<HashSetOperation> hashSets() {
@@ -314,41 +333,21 @@ class SemanticsPropertyTest {
                 .as((name, value) ->
                         HashField.newBuilder().setName(name).setValue(value).build());
         return Combinators.combine(
-                        keys(), changed.list().ofMinSize(1).ofMaxSize(3), Arbitraries.of(true, false), timesToLive())
-                .as((key, fields, onlyMissing, timeToLive) -> HashSetOperation.newBuilder()
+                        keys(), changed.list().ofMinSize(1).ofMaxSize(3), timesToLive())
+                .as((key, fields, timeToLive) -> HashSetOperation.newBuilder()
                         .setKey(key)
                         .addAllFields(fields)
-                        .setOnlyMissing(onlyMissing)
                         .setTimeToLiveMillis(timeToLive)
                         .build());
     }
 
-    private static Arbitrary<GetOperation> gets() {
-        var pages = Combinators.combine(
-                        fields().injectNull(0.3), Arbitraries.integers().between(0, 3), Arbitraries.of(true, false))
-                .as((after, most, namesOnly) -> {
-                    var page = FieldPage.newBuilder().setMaxFields(most).setNamesOnly(namesOnly);
-                    return after == null ? page.build() : page.setAfter(after).build();
-                });
-        return Combinators.combine(
-                        keys(), fields().list().ofMaxSize(3), pages.injectNull(0.5), Arbitraries.of(true, false))
-                .as((key, names, page, withoutValue) -> {
-                    var get = GetOperation.newBuilder()
-                            .setKey(key)
-                            .addAllFields(names)
-                            .setWithoutValue(withoutValue);
-                    return page == null ? get.build() : get.setPage(page).build();
-                });
-    }
+
 
     private static Arbitrary<ByteString> fields() {
         return Arbitraries.of(FIELDS);
     }
 
-    /** Expiry times that are used instead of times to live; 0: none. Some are in the past. */
-    private static Arbitrary<Long> expiryTimes() {
-        return Arbitraries.of(0L, 0L, 0L, 900L, 1010L, 1100L);
-    }
+
 
     private static Operation.Builder operation() {
         return Operation.newBuilder();

@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.node.security.Principal;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import java.util.ArrayList;
@@ -110,7 +112,7 @@ final class Client {
 
     /** Whether a queued command may change the client's table or caller. Only commands without keys do. */
     boolean hasQueuedOptions() {
-        return queued.stream().anyMatch(request -> request.command.keys() == Command.Keys.NONE);
+        return queued.stream().anyMatch(request -> request.command.keys() == Keys.NONE);
     }
 
     /** Ends the transaction and forgets watched keys. */

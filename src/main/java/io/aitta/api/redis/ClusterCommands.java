@@ -42,7 +42,7 @@ final class ClusterCommands {
                     case "NODES" -> Reply.bulk(nodes(view, self));
                     case "INFO" -> Reply.bulk(info(view, request));
                     case "MYID" -> Reply.bulk(ClusterView.nameOf(self));
-                    default -> throw ServerCommands.unknownSubcommand(request);
+                    default -> throw request.unknownSubcommand();
                 };
         ServerCommands.requireSize(request, 2);
         request.client.followsRedirects |= OF_ROUTERS.contains(subcommand);

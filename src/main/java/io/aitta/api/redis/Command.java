@@ -1,6 +1,6 @@
 package io.aitta.api.redis;
 
-import java.util.ArrayList;
+import io.aitta.kv.redis.Keys;
 import java.util.List;
 
 /**
@@ -24,21 +24,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         WRITE
     }
 
-    /**
-     * Positions of keys among the arguments, in the form that Redis uses.
-     *
-     * @param first 0: there are none
-     * @param last below 0: counted from the end
-     */
-    record Keys(int first, int last, int step) {
-        static final Keys NONE = new Keys(0, 0, 0);
-        static final Keys ONE = new Keys(1, 1, 1);
-        static final Keys TWO = new Keys(1, 2, 1);
-        static final Keys ALL = new Keys(1, -1, 1);
-        static final Keys PAIRS = new Keys(1, -1, 2);
-        /** The whole table. */
-        static final Keys TABLE = new Keys(0, 0, 1);
-    }
+
 
     /** Reads the arguments. Throws {@link RedisException} if they are wrong; then no key has changed. */
     @FunctionalInterface
@@ -65,20 +51,10 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
 
     /** Positions of the keys in a request with the right number of arguments. */
     List<Integer> keysOf(Request request) {
-        var positions = new ArrayList<Integer>();
-        int last = keys.last < 0 ? request.size() + keys.last : keys.last;
-        for (int i = keys.first; i > 0 && i <= last; i += keys.step) {
-            positions.add(i);
-        }
-        return positions;
+        return keys.positions(request.size());
     }
 
-    RedisException wrongArity() {
-        return wrongArity(name);
-    }
 
-    /** @param name the command, with its subcommand if it has one, as in {@code client|getname} */
-    static RedisException wrongArity(String name) {
-        return new RedisException("ERR wrong number of arguments for '" + name + "' command");
-    }
+
+
 }

@@ -1,5 +1,7 @@
 package io.aitta.api.redis;
 
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Role;
@@ -59,7 +61,7 @@ final class ConnectionCommands {
         var client = request.client;
         int protocol = client.protocol;
         if (request.size() > 1) {
-            long wanted = Numbers.read(request.raw(1))
+            long wanted = Numbers.read(request.bytes(1))
                     .orElseThrow(() -> new RedisException("ERR Protocol version is not an integer or out of range"));
             if (wanted != 2 && wanted != 3) {
                 throw new RedisException("NOPROTO unsupported protocol version");
@@ -101,7 +103,7 @@ final class ConnectionCommands {
     /** SELECT TABLE. The number 0 selects the table {@code default}, unless there is a table named 0. */
     static Plan select(Request request) {
         String table = request.text(1);
-        if (Numbers.read(request.raw(1)).isPresent()
+        if (Numbers.read(request.bytes(1)).isPresent()
                 && !request.services.routing().now().hasTable(table)) {
             if (!table.equals("0")) {
                 throw new RedisException("ERR DB index is out of range");
@@ -122,7 +124,7 @@ final class ConnectionCommands {
 
     static Plan ping(Request request) {
         if (request.size() > 2) {
-            throw request.command.wrongArity();
+            throw request.wrongArity();
         }
         return request.size() == 1 ? Reply.status("PONG") : Reply.bulk(request.bytes(1));
     }
@@ -178,7 +180,7 @@ final class ConnectionCommands {
                 }
                 yield Reply.OK;
             }
-            default -> throw ServerCommands.unknownSubcommand(request);
+            default -> throw request.unknownSubcommand();
         };
     }
 

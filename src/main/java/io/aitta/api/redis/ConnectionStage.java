@@ -49,8 +49,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
     private static final int MESSAGES_IN_TRANSIT = 4;
     /** A client that takes no reply for this time is assumed to be sending the rest of its pipeline. */
     private static final Duration READ_AHEAD_DELAY = Duration.ofMillis(100);
-    /** The objects that accompany an argument of a running command, or a field of a hash that was read. */
-    private static final int ELEMENT_OVERHEAD_BYTES = 192;
+    /** The objects that accompany an argument of a running command. */
+    private static final int ARGUMENT_OVERHEAD_BYTES = 192;
+
+    /** The objects that accompany an element of a reply. */
+    private static final int ELEMENT_OVERHEAD_BYTES = 112;
 
     private static final int CHUNK_OVERHEAD_BYTES = 32;
     /** Pause before checking again whether the node has capacity for another request. */
@@ -329,7 +332,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         private void begin(Request request) {
             services.clients().countCommand();
             RequestContext context = dispatch.context(request);
-            long bytes = request.byteCount + (long) ELEMENT_OVERHEAD_BYTES * request.size();
+            long bytes = request.byteCount + (long) ARGUMENT_OVERHEAD_BYTES * request.size();
             Plan plan;
             RuntimeException rejection = null;
             try {
@@ -448,7 +451,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         private boolean mayRun(Step step) {
             int limit = services.limits().responseBytes();
             if (step.isRead() && step.run.outcomeBytes > limit) {
-                step.problem = Request.replyTooLarge(limit, "ask for fewer keys");
+                step.problem = Request.replyTooLarge(limit, Request.FEWER_KEYS);
             }
             return step.problem == null;
         }
@@ -458,9 +461,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             queue.groupIsDone();
             for (Step step : done) {
                 int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
-                int fields = step.outcome == null ? 0 : step.outcome.getGet().getFieldsCount();
+                int elements = step.outcome == null ? 0 : step.outcome.getRedis().getElementsCount();
                 step.run.outcomeBytes += bytes;
-                hold(step.run, bytes + (long) ELEMENT_OVERHEAD_BYTES * fields);
+                hold(step.run, bytes + (long) ELEMENT_OVERHEAD_BYTES * elements);
                 window.readsCompleted(step.isRead() ? 1 : 0, bytes);
                 if (--step.run.stepsLeft == 0) {
                     finish(step.run);
@@ -493,9 +496,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         }
 
         private void fail(CommandRun run, Throwable failure) {
-            var error = RedisException.of(failure);
+            var error = Errors.of(failure);
             responded(run, Reply.error(error.getMessage()));
-            dispatch.recorder.failed(run.context, error.problem());
+            dispatch.recorder.failed(run.context, Errors.problemOf(error));
         }
 
         private void responded(CommandRun run, Reply reply) {

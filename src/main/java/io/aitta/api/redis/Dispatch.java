@@ -5,6 +5,8 @@ import io.aitta.api.RequestContext;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.redis.Command.Right;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.node.metrics.RequestMetrics;
 import io.aitta.node.metrics.RequestMetrics.Kind;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -24,7 +26,7 @@ final class Dispatch {
     private static final Logger LOG = LoggerFactory.getLogger(Dispatch.class);
     /** Stands for every command that does not exist. */
     private static final Command UNKNOWN =
-            new Command("unknown", -1, Right.OPEN, Command.Keys.NONE, false, Dispatch::unknown);
+            new Command("unknown", -1, Right.OPEN, Keys.NONE, false, Dispatch::unknown);
 
     private static final int ARGUMENTS_SHOWN = 128;
 
@@ -90,7 +92,7 @@ final class Dispatch {
 
     RequestContext context(Request request) {
         var context = new RequestContext(operations.get(request.command.name()), System.nanoTime());
-        context.setTable(request.command.keys() == Command.Keys.NONE ? "" : request.client.table);
+        context.setTable(request.command.keys() == Keys.NONE ? "" : request.client.table);
         return context;
     }
 
@@ -108,7 +110,7 @@ final class Dispatch {
      * Checks a request, and returns the work to do.
      *
      * @param context receives the key, if there is only one
-     * @throws RuntimeException if the request is rejected; {@link RedisException#of(Throwable)} translates it
+     * @throws RuntimeException if the request is rejected; {@link Errors#of(Throwable)} translates it
      */
     Plan plan(Request request, RequestContext context) {
         var client = request.client;
@@ -118,7 +120,7 @@ final class Dispatch {
                 return unknown(request);
             }
             if (!command.takes(request.size())) {
-                throw command.wrongArity();
+                throw request.wrongArity();
             }
             services.permissions().admit(request);
             services.permissions().takeQuota(request);

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.kv.redis.RedisException;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.BitSet;

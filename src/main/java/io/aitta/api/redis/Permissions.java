@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.redis.Command.Right;
+import io.aitta.kv.redis.Keys;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Principal;
@@ -45,7 +46,7 @@ final class Permissions {
             return;
         }
         if (client.caller == null) {
-            throw RedisException.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
+            throw Errors.of(ApiException.of(ErrorReason.NO_TOKEN, "the client has not authenticated"));
         }
         require(request, caller -> {
             switch (right) {
@@ -62,7 +63,7 @@ final class Permissions {
             query.accept(request.client.caller);
         } catch (AccessDenied denied) {
             audit(request.client, request.command.name(), denied);
-            throw RedisException.of(
+            throw Errors.of(
                     ApiException.of(denied));
         }
     }
@@ -77,13 +78,13 @@ final class Permissions {
 
     /** @throws RedisException if the quota of the client's table is used up */
     void takeQuota(Request request) {
-        if (request.command.keys() == Command.Keys.NONE || protection.quotas().isEmpty()) {
+        if (request.command.keys() == Keys.NONE || protection.quotas().isEmpty()) {
             return;
         }
         int keys = request.command.keysOf(request).size();
         long wait = protection.quotas().take(request.client.table, Math.max(1, keys), request.byteCount);
         if (wait > 0) {
-            throw RedisException.of(ApiException.of(
+            throw Errors.of(ApiException.of(
                     ErrorReason.QUOTA_EXCEEDED,
                     "requests to the table '" + request.client.table + "' exceed its quota per second; try again in "
                             + wait + " ms"));

@@ -1,8 +1,8 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
-import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisReply;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -14,32 +14,25 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
      * Reads and writes of keys. Steps in different partitions run at the same time, those in one partition in their
      * order.
      *
-     * @param then makes the reply, or a plan for further work, from the outcomes; there is one outcome for each step
+     * @param then makes the reply, or a plan for further work, from the replies of the steps, none of them an error
      */
-    record Keyed(List<Step> steps, Function<List<Outcome>, Plan> then) implements Plan {
+    record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
         /** The plan that follows when all steps are done. Throws the first error of a step. */
         Plan next() {
+            var replies = new ArrayList<RedisReply>(steps.size());
             for (Step step : steps) {
-                if (step.problem != null) {
-                    boolean isInPart =
-                            !step.problem.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten);
-                    throw RedisException.of(
-                            isInPart
-                                    ? ApiException.outcomeUnknown(
-                                            "a part of it has failed: " + step.problem.message(), false)
-                                    : step.problem,
-                            step.operation);
+                if (step.problem != null
+                        && !step.problem.isOutcomeUnknown()
+                        && steps.stream().anyMatch(Step::mayHaveWritten)) {
+                    throw Errors.of(
+                            ApiException.outcomeUnknown("a part of it has failed: " + step.problem.message(), false));
                 }
-                requireDone(step, step.outcome);
+                replies.add(step.reply());
             }
-            return then.apply(steps.stream().map(step -> step.outcome).toList());
+            return then.apply(replies);
         }
 
-        static void requireDone(Step step, Outcome outcome) {
-            if (outcome.hasRejected()) {
-                throw RedisException.of(ApiException.rejectedByReplica(outcome.getRejected()), step.operation);
-            }
-        }
+
     }
 
     /**
@@ -48,8 +41,5 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
      */
     record Alone(Supplier<CompletionStage<Reply>> work) implements Plan {}
 
-    static Plan read(Step step, Function<GetOutcome, Reply> toReply) {
-        return new Keyed(
-                List.of(step), outcomes -> toReply.apply(outcomes.get(0).getGet()));
-    }
+
 }

@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.RedisReply;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -20,6 +21,11 @@ non-sealed interface Reply extends Plan {
         return to -> reply.get().write(to);
     }
 
+    /** The reply of a data command. */
+    static Reply value(RedisReply value) {
+        return to -> to.value(value);
+    }
+
     static Reply status(String text) {
         return to -> to.status(text);
     }
@@ -33,10 +39,7 @@ non-sealed interface Reply extends Plan {
         return to -> to.integer(number);
     }
 
-    /** The integer 1 for yes, 0 for no. */
-    static Reply flag(boolean yes) {
-        return integer(yes ? 1 : 0);
-    }
+
 
     static Reply bulk(ByteString bytes) {
         return to -> to.bulk(bytes);

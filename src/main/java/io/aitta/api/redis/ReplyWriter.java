@@ -1,8 +1,8 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.proto.record.v1.RedisReply;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
@@ -54,6 +54,24 @@ final class ReplyWriter {
             }
         }
         return taken;
+    }
+
+    void value(RedisReply value) {
+        switch (value.getKind()) {
+            case NIL -> nil();
+            case NIL_ARRAY -> nilArray();
+            case STATUS -> status(value.getText().toStringUtf8());
+            case ERROR -> error(value.getText().toStringUtf8());
+            case INTEGER -> integer(value.getInteger());
+            case BULK -> bulk(value.getText());
+            case ARRAY -> array(value.getElementsCount());
+            case MAP -> map(value.getElementsCount() / 2);
+            case UNRECOGNIZED -> {
+                error("ERR the reply is from a node of a newer release");
+                return;
+            }
+        }
+        value.getElementsList().forEach(this::value);
     }
 
     /** A status, such as OK. */

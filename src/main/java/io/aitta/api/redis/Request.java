@@ -1,24 +1,25 @@
 package io.aitta.api.redis;
 
-import com.google.protobuf.ByteString;
+import com.google.common.collect.Lists;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.SizeLimits;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.Outcome;
+import io.aitta.kv.redis.Arguments;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.proto.record.v1.RedisTable;
 import io.aitta.proto.v1.ErrorReason;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
-import java.util.function.Function;
-import java.util.function.IntFunction;
-import java.util.stream.IntStream;
 
-/** One command with its arguments, of which the first is the command's name. Methods throw {@link RedisException}. */
-final class Request {
+/** A command as a connection has received it. Methods throw {@link RedisException}. */
+final class Request extends Arguments {
+    /** What a client can do if a reply is too large. */
+    static final String FEWER_KEYS = "ask for fewer keys";
+
+    static final String FEWER_FIELDS = "use HSCAN, or ask for fewer fields";
+
     /** The maximum size of an atomic operation in bytes. It leaves space for its session stamp. */
     private static final int MAX_AT_ONCE = SizeLimits.OPERATION - 1024;
 
@@ -33,6 +34,7 @@ final class Request {
     private TableRoutes table;
 
     Request(Command command, Client client, Services services, List<byte[]> arguments) {
+        super(command.name(), Lists.transform(arguments, UnsafeByteOperations::unsafeWrap));
         this.command = command;
         this.client = client;
         this.services = services;
@@ -44,42 +46,23 @@ final class Request {
         this.byteCount = count;
     }
 
-    int size() {
-        return arguments.size();
-    }
+
 
     byte[] raw(int position) {
         return arguments.get(position);
     }
 
-    ByteString bytes(int position) {
-        return UnsafeByteOperations.unsafeWrap(arguments.get(position));
-    }
 
-    String text(int position) {
-        return new String(arguments.get(position), StandardCharsets.UTF_8);
-    }
 
-    /** Returns an argument in capital letters, to compare it with the name of an option. */
-    String word(int position) {
-        return new String(arguments.get(position), StandardCharsets.ISO_8859_1).toUpperCase(Locale.ROOT);
-    }
 
-    /** Returns whether the option at {@code position} is followed by an argument. */
-    boolean hasAfter(int position) {
-        return position + 1 < arguments.size();
-    }
 
-    long integer(int position) {
-        return Numbers.read(raw(position)).orElseThrow(RedisException::notAnInteger);
-    }
 
-    /** All arguments from one on. */
-    List<ByteString> from(int position) {
-        return arguments.subList(position, arguments.size()).stream()
-                .map(UnsafeByteOperations::unsafeWrap)
-                .toList();
-    }
+
+
+
+
+
+
 
     /**
      * The table that was selected when the command was planned. Later steps of the command use the same one: the client
@@ -92,91 +75,38 @@ final class Request {
         return table;
     }
 
-    int maxValueBytes() {
-        return table().maxValueBytes(services.limits().valueBytes());
+    RedisTable tableSettings() {
+        var limits = services.limits();
+        return RedisTable.newBuilder()
+                .setDefaultTimeToLiveMillis(table().defaultTimeToLiveMillis())
+                .setMaxKeyBytes(limits.keyBytes())
+                .setMaxValueBytes(table().maxValueBytes(limits.valueBytes()))
+                .setMaxNameBytes(limits.valueBytes())
+                .setIsDefault(client.table.equals(Client.DEFAULT_TABLE))
+                .build();
     }
 
-    /** Returns an argument that will be stored as a value. Throws if it is too large for that. */
-    ByteString newValue(int position) {
-        if (raw(position).length > maxValueBytes()) {
-            throw tooLarge();
-        }
-        return bytes(position);
-    }
 
-    /**
-     * Returns an argument that will be the name of a field. Over gRPC, by which backups are restored, it has the same
-     * limit.
-     */
-    ByteString fieldName(int position) {
-        int limit = services.limits().valueBytes();
-        if (raw(position).length > limit) {
-            throw RedisException.tooLarge("field name", limit);
-        }
-        return bytes(position);
-    }
 
-    RedisException tooLarge() {
-        return RedisException.tooLarge("string", maxValueBytes());
-    }
 
-    /** Checks the length of a key. Unlike in Redis, it must have at least one byte. */
-    void checkKey(int position) {
-        int length = raw(position).length;
-        if (length == 0) {
-            throw new RedisException("ERR a key has at least one byte");
-        }
-        if (length > services.limits().keyBytes()) {
-            throw RedisException.tooLarge("key", services.limits().keyBytes());
-        }
-    }
 
-    /** Makes a step with an operation on a key, or on several of one partition. */
-    Step step(int keyPosition, Operation.Builder operation) {
-        checkKey(keyPosition);
-        return new Step(table().idOf(raw(keyPosition)), operation);
-    }
 
-    /** Plans a write of the first key. */
-    Plan write(Operation.Builder operation, Function<Outcome, Reply> toReply) {
-        // Most requests are small, and an operation is hardly larger than its request, so few are measured.
-        if (byteCount > MAX_AT_ONCE) {
-            requireFitting(operation);
-        }
-        return new Plan.Keyed(List.of(step(1, operation)), outcomes -> toReply.apply(outcomes.get(0)));
-    }
 
-    Step read(int keyPosition, GetOperation.Builder get) {
-        return step(keyPosition, Operation.newBuilder().setGet(get));
-    }
 
-    /** Makes a step for each argument. All of them are keys. */
-    List<Step> steps(IntFunction<Step> step) {
-        return IntStream.range(1, size()).mapToObj(step).toList();
-    }
 
-    /** Reads what a key holds, without the fields if it is a hash. */
-    Step readKey(int keyPosition) {
-        return read(keyPosition, GetOperation.newBuilder().setKey(bytes(keyPosition)));
-    }
 
-    /** Reads the properties of a key: the length of a string, or the number of fields of a hash. */
-    Step readAbout(int keyPosition) {
-        return read(
-                keyPosition,
-                GetOperation.newBuilder().setKey(bytes(keyPosition)).setWithoutValue(true));
-    }
 
-    /** @throws RedisException unless the keys at these positions share a partition */
-    void requireTogether(List<Integer> positions) {
-        var routes = table();
-        var first = routes.idOf(raw(positions.get(0)));
-        for (int position : positions) {
-            if (!routes.idOf(raw(position)).equals(first)) {
-                throw crossSlot();
-            }
-        }
-    }
+
+
+
+
+
+
+
+
+
+
+
 
     static RedisException crossSlot() {
         return new RedisException("CROSSSLOT Keys in request don't hash to the same slot");
@@ -191,7 +121,7 @@ final class Request {
     void requireReplyFits(long bytes, String instead) {
         int limit = services.limits().responseBytes();
         if (bytes > limit) {
-            throw RedisException.of(replyTooLarge(limit, instead));
+            throw Errors.of(replyTooLarge(limit, instead));
         }
     }
 
@@ -206,20 +136,15 @@ final class Request {
     }
 
     /** Returns whether an atomic operation fits into one log entry. */
-    static boolean fits(MessageLite.Builder part) {
-        return part.buildPartial().getSerializedSize() <= MAX_AT_ONCE;
+    static boolean fits(MessageLite part) {
+        return part.getSerializedSize() <= MAX_AT_ONCE;
     }
 
-    static void requireFitting(MessageLite.Builder part) {
+    static void requireFitting(MessageLite part) {
         if (!fits(part)) {
             throw RedisException.tooLarge("atomic request", MAX_AT_ONCE);
         }
     }
 
-    /** Checks that this request fits into one log entry, for a command that becomes one operation. */
-    void requireFitting() {
-        if (byteCount > MAX_AT_ONCE) {
-            throw RedisException.tooLarge("atomic request", MAX_AT_ONCE);
-        }
-    }
+
 }

@@ -1,6 +1,8 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
 import java.util.List;
 import java.util.Optional;
 
@@ -54,7 +56,7 @@ record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, bo
 
     /** The position that the cursor in a request stands for. */
     static Cursors.Position from(Request request, int position, Object scope) {
-        return Numbers.read(request.raw(position)).stream()
+        return Numbers.read(request.bytes(position)).stream()
                 .filter(cursor -> cursor >= 0)
                 .mapToObj(cursor -> request.services.cursors().find(scope, cursor))
                 .findFirst()

@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.Role;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
@@ -16,18 +17,13 @@ final class ServerCommands {
 
     private ServerCommands() {}
 
-    static RedisException unknownSubcommand(Request request) {
-        return new RedisException("ERR unknown subcommand '" + request.text(1) + "'. Try "
-                + request.command.name().toUpperCase(Locale.ROOT) + " HELP.");
-    }
 
-    static RedisException wrongArity(Request request) {
-        return Command.wrongArity(request.command.name() + "|" + request.text(1).toLowerCase(Locale.ROOT));
-    }
+
+
 
     static void requireSize(Request request, int size) {
         if (request.size() != size) {
-            throw wrongArity(request);
+            throw request.wrongSubcommandArity();
         }
     }
 
@@ -52,13 +48,13 @@ final class ServerCommands {
             case "GETKEYS" -> keysOf(request, commands);
             // Aitta has no such documentation. redis-cli works without it, but shows no hints.
             case "DOCS" -> Reply.of(Map.of());
-            default -> throw unknownSubcommand(request);
+            default -> throw request.unknownSubcommand();
         };
     }
 
     private static Plan keysOf(Request request, CommandTable commands) {
         if (request.size() < 3) {
-            throw wrongArity(request);
+            throw request.wrongSubcommandArity();
         }
         var arguments = request.from(2).stream().map(ByteString::toByteArray).toList();
         var command = commands.find(request.text(2).toLowerCase(Locale.ROOT))
@@ -112,7 +108,7 @@ final class ServerCommands {
         switch (request.word(1)) {
             case "GET" -> {
                 if (request.size() < 3) {
-                    throw wrongArity(request);
+                    throw request.wrongSubcommandArity();
                 }
                 var settings = settings(request);
                 var patterns = request.from(2).stream()
@@ -125,12 +121,12 @@ final class ServerCommands {
             }
             case "SET" -> {
                 if (request.size() < 4) {
-                    throw wrongArity(request);
+                    throw request.wrongSubcommandArity();
                 }
                 throw new RedisException("ERR CONFIG SET failed (possibly related to argument '" + request.text(2)
                         + "') - change the node's configuration file instead");
             }
-            default -> throw unknownSubcommand(request);
+            default -> throw request.unknownSubcommand();
         }
     }
 

@@ -2,37 +2,64 @@ package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisRequest;
 
-/** An operation of a command in one partition. It completes with either an outcome or an error. */
+/** The part of a command in one partition. It completes with either an outcome or an error. */
 final class Step {
     final PartitionId partition;
-    final Operation.Builder operation;
+    final RedisRequest request;
+
+    /** Null if the step writes. */
+    final GetOperation read;
+
     /** The command that it belongs to; set when that is begun. */
     CommandRun run;
+
     /** Null: it has not been done, or there is an error. */
     Outcome outcome;
 
     ApiException problem;
+
     /** Whether it was sent at least once with an unknown outcome. */
     boolean isPerhapsDone;
 
-    Step(PartitionId partition, Operation.Builder operation) {
+    Step(PartitionId partition, RedisRequest request, GetOperation read) {
         this.partition = partition;
-        this.operation = operation;
+        this.request = request;
+        this.read = read;
     }
 
     boolean isRead() {
-        return operation.hasGet();
+        return read != null;
     }
 
     boolean mayHaveWritten() {
-        return !isRead() && (problem == null ? !outcome.hasRejected() : problem.isOutcomeUnknown());
+        return !isRead() && (problem == null ? outcome.hasRedis() && !isError(outcome.getRedis()) : problem.isOutcomeUnknown());
     }
 
-    GetOperation read() {
-        return operation.getGet();
+    /** The reply of a step that has completed. Throws its error. */
+    RedisReply reply() {
+        if (problem != null) {
+            throw Errors.of(problem);
+        }
+        if (outcome.hasRejected()) {
+            throw Errors.of(ApiException.rejectedByReplica(outcome.getRejected()));
+        }
+        return requireNoError(outcome.getRedis());
+    }
+
+    static RedisReply requireNoError(RedisReply reply) {
+        if (isError(reply)) {
+            throw new RedisException(reply.getReason(), reply.getText().toStringUtf8());
+        }
+        return reply;
+    }
+
+    private static boolean isError(RedisReply reply) {
+        return reply.getKind() == RedisReply.Kind.ERROR;
     }
 }

@@ -13,6 +13,7 @@ import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
@@ -116,7 +117,7 @@ final class StepRunner {
         @Override
         void send() {
             partitions
-                    .get(partition, steps.stream().map(Step::read).toList(), level, deadlineNanos)
+                    .get(partition, steps.stream().map(step -> step.read).toList(), level, deadlineNanos)
                     .whenComplete(this::take);
         }
 
@@ -124,7 +125,7 @@ final class StepRunner {
             if (response instanceof GetReply.Found found) {
                 for (int i = 0; i < steps.size(); i++) {
                     steps.get(i).outcome =
-                            Outcome.newBuilder().setGet(found.outcomes().get(i)).build();
+                            Outcome.newBuilder().setRedis(found.outcomes().get(i).getRedis()).build();
                 }
                 done.complete(null);
                 return;
@@ -196,7 +197,7 @@ final class StepRunner {
                 encoded.add(
                         isInquiring
                                 ? Operations.marker(INQUIRY, stamp)
-                                : Operations.encode(steps.get(i).operation, stamp));
+                                : Operations.encode(Operation.newBuilder().setRedis(steps.get(i).request), stamp));
             }
             return encoded;
         }

@@ -2,12 +2,15 @@ package io.aitta.api.redis;
 
 import io.aitta.api.redis.Client.Watched;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Replies;
 import io.aitta.node.security.Principal;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.TransactionOperation;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.WatchedKey;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,8 +19,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * MULTI, EXEC and WATCH. The commands in between become one operation in the log of one partition. Each replica applies
- * it as a whole, so nobody sees a part of it.
+ * MULTI, EXEC and WATCH. The commands in between become one operation on the primary of one partition, and their
+ * effects one log entry, so nobody sees a part of them.
  */
 final class TransactionCommands {
     private TransactionCommands() {}
@@ -42,7 +45,8 @@ final class TransactionCommands {
 
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
     static Plan watch(Request request) {
-        var reads = request.steps(request::readAbout).stream()
+        var reads = new Planner(request, DataCommands.named("watch"), request.from(1))
+                .steps().stream()
                 .collect(Collectors.groupingBy(step -> step.partition, LinkedHashMap::new, Collectors.toList()));
         return new Plan.Alone(() -> CompletableFuture.allOf(reads.values().stream()
                         .map(steps ->
@@ -50,12 +54,9 @@ final class TransactionCommands {
                         .toArray(CompletableFuture[]::new))
                 .thenApply(done -> {
                     reads.values().stream().flatMap(List::stream).forEach(step -> {
-                        if (step.problem != null) {
-                            throw RedisException.of(step.problem, step.operation);
-                        }
-                        request.client.watch(
-                                new Watched(step.partition, step.read().getKey()),
-                                step.outcome.getGet().getValue().getVersion());
+                        var key = step.request.getCommands(0).getArguments(1);
+                        long version = step.reply().getElements(0).getInteger();
+                        request.client.watch(new Watched(step.partition, key), version);
                     });
                     return Reply.OK;
                 }));
@@ -93,19 +94,19 @@ final class TransactionCommands {
         }
     }
 
-    /** Turns the queued commands into one operation, and its outcomes into their replies. */
+    /** Turns the queued commands into one operation, and its reply into theirs. */
     private static final class Transaction {
         /** For each queued command its reply, or its steps. */
         private final List<Plan> parts = new ArrayList<>();
 
-        private final TransactionOperation.Builder operation = TransactionOperation.newBuilder();
+        private final RedisRequest.Builder operation = RedisRequest.newBuilder().setTransaction(true);
         /** The partition of all keys; null until the first key is known. */
         private PartitionId partition;
 
         Transaction(List<Request> commands, Map<Watched, Long> watched) {
             watched.forEach((key, version) -> {
                 isIn(key.partition());
-                operation.addCompares(Compare.newBuilder().setKey(key.key()).setVersion(version));
+                operation.addWatched(WatchedKey.newBuilder().setKey(key.key()).setVersion(version));
             });
             commands.forEach(command -> parts.add(part(command)));
         }
@@ -129,54 +130,40 @@ final class TransactionCommands {
             if (plan instanceof Reply) {
                 return plan;
             }
-            if (!(plan instanceof Plan.Keyed keyed) || !keyed.steps().stream().allMatch(Transaction::canBeIn)) {
+            if (!(plan instanceof Plan.Keyed keyed) || command.command.keys() == Keys.TABLE) {
                 return Reply.error("ERR '" + command.command.name() + "' is not possible within a transaction");
             }
             for (Step step : keyed.steps()) {
                 isIn(step.partition);
-                if (step.operation.hasTransaction()) {
-                    // MSET is a transaction itself. All of its keys in this step are in this partition.
-                    operation.addAllOperations(step.operation.getTransaction().getOperationsList());
-                } else {
-                    operation.addOperations(step.operation);
-                }
+                operation.setTable(step.request.getTable()).addAllCommands(step.request.getCommandsList());
             }
             return keyed;
         }
 
-        /** Returns false for FLUSHDB and MSETNX, whose operations cannot be part of a transaction. */
-        private static boolean canBeIn(Step step) {
-            return !step.operation.hasDeleteRange()
-                    && step.operation.getTransaction().getComparesCount() == 0;
-        }
+
 
         /** @param succeeded called before the reply, unless a watched key has changed or the transaction has failed */
         Plan plan(Runnable succeeded) {
-            Request.requireFitting(operation);
-            var steps = partition == null
-                    ? List.<Step>of()
-                    : List.of(new Step(partition, Operation.newBuilder().setTransaction(operation)));
-            return new Plan.Keyed(steps, outcomes -> {
-                if (!outcomes.isEmpty() && !outcomes.get(0).getTransaction().getSucceeded()) {
+            var request = operation.build();
+            Request.requireFitting(request);
+            var steps = partition == null ? List.<Step>of() : List.of(new Step(partition, request, null));
+            return new Plan.Keyed(steps, replies -> {
+                var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
+                if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {
                     return Reply.NIL_ARRAY;
                 }
                 succeeded.run();
-                return replies(
-                        outcomes.isEmpty()
-                                ? List.of()
-                                : outcomes.get(0).getTransaction().getOutcomesList());
+                return replies(all.getElementsList());
             });
         }
 
-        private Reply replies(List<Outcome> outcomes) {
+        private Reply replies(List<RedisReply> ofSteps) {
             var replies = new ArrayList<Reply>();
             int next = 0;
             for (Plan part : parts) {
                 if (part instanceof Plan.Keyed keyed) {
-                    int count = keyed.steps().stream()
-                            .mapToInt(Transaction::operations)
-                            .sum();
-                    replies.add(reply(keyed, outcomes.subList(next, next + count)));
+                    int count = keyed.steps().size();
+                    replies.add(reply(keyed, ofSteps.subList(next, next + count)));
                     next += count;
                 } else {
                     replies.add((Reply) part);
@@ -185,19 +172,12 @@ final class TransactionCommands {
             return Reply.array(replies);
         }
 
-        private static int operations(Step step) {
-            return step.operation.hasTransaction()
-                    ? step.operation.getTransaction().getOperationsCount()
-                    : 1;
-        }
 
-        private static Reply reply(Plan.Keyed plan, List<Outcome> outcomes) {
+
+        private static Reply reply(Plan.Keyed plan, List<RedisReply> ofSteps) {
             try {
-                for (int i = 0; i < outcomes.size(); i++) {
-                    Plan.Keyed.requireDone(
-                            plan.steps().get(Math.min(i, plan.steps().size() - 1)), outcomes.get(i));
-                }
-                return plan.then().apply(outcomes) instanceof Reply reply
+                ofSteps.forEach(Step::requireNoError);
+                return plan.then().apply(ofSteps) instanceof Reply reply
                         ? reply
                         : Reply.error("ERR the hash is too large to be read within a transaction");
             } catch (RuntimeException failure) {
@@ -206,7 +186,7 @@ final class TransactionCommands {
         }
 
         private static Reply error(RuntimeException failure) {
-            return Reply.error(RedisException.of(failure).getMessage());
+            return Reply.error(Errors.of(failure).getMessage());
         }
     }
 }

@@ -150,7 +150,7 @@ public interface PartitionAccess {
     }
 
     /**
-     * Reads values and hash fields of keys in one partition, all at one point in time (for more than 1 MiB of values,
+     * Reads values or runs read-only Redis commands in one partition, all at one point in time (for more than 1 MiB of values,
      * see ARCHITECTURE.md).
      */
     CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);

@@ -2,9 +2,8 @@ package io.aitta.storage.rocksdb;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.EffectsCodec;
-import io.aitta.kv.FieldReads;
-import io.aitta.kv.HashFields;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Queries;
 import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowReader;
@@ -193,7 +192,7 @@ final class RocksReplica implements ReplicaStore {
     @Override
     public List<GetOutcome> get(List<GetOperation> gets, long nowMillis) {
         return reading("read keys", () -> {
-            if (gets.stream().anyMatch(get -> get.hasPage() || get.getFieldsCount() > 0 || get.getWithoutValue())) {
+            if (!gets.stream().allMatch(Queries::needsOnlyValue)) {
                 return getOneByOne(gets, nowMillis);
             }
             int generation = applyState.getGeneration();
@@ -204,16 +203,14 @@ final class RocksReplica implements ReplicaStore {
             for (int i = 0; i < rows.size(); i++) {
                 // Decoding copies the value, so each row is dropped at once.
                 byte[] row = rows.set(i, null);
-                var outcome = GetOutcome.newBuilder();
-                current(row, nowMillis).ifPresent(outcome::setValue);
-                outcomes.add(outcome.build());
+                outcomes.add(Queries.serve(gets.get(i), decode(row), nowMillis));
             }
             return outcomes;
         });
     }
 
     /**
-     * Serves get operations that ask for hash fields or leave out the value. They run one after the other, so only one
+     * Serves reads that need further rows, or do not return the value. They run one after the other, so only one
      * value is in memory at a time. All rows are read as of one point in time. The RocksDB snapshot does not protect
      * rows whose files are removed, but {@link #reading} then repeats the read.
      */
@@ -222,24 +219,13 @@ final class RocksReplica implements ReplicaStore {
         var snapshot = engine.db().getSnapshot();
         try (var options = new ReadOptions().setSnapshot(snapshot)) {
             var reader = new GenerationReader(engine, options, RowKeys.generationStart(dataId, generation));
-            var outcomes = new ArrayList<GetOutcome>(gets.size());
-            for (GetOperation get : gets) {
-                var key = get.getKey();
-
-                outcomes.add(current(reader.get(RowLayout.value(key)), nowMillis)
-                        .map(value -> FieldReads.outcome(get, value, new HashFields(reader, key)))
-                        .orElse(GetOutcome.getDefaultInstance()));
-            }
-            return outcomes;
+return gets.stream().map(get -> Queries.serve(get, reader, nowMillis)).toList();
         } finally {
             engine.db().releaseSnapshot(snapshot);
         }
     }
 
-    private static Optional<StoredValue> current(byte[] rowOrNull, long nowMillis) {
-        return decode(rowOrNull)
-                .filter(value -> value.getExpiresAtMillis() == 0 || value.getExpiresAtMillis() > nowMillis);
-    }
+
 
     @Override
     public View view() {

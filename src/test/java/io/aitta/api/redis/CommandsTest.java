@@ -311,6 +311,41 @@ class CommandsTest {
         assertThat(open.partitions.valueBytesRead).hasValue(before + 5);
     }
 
+    @Test
+    void wrongArgumentsAreRejectedWithoutALogEntry() {
+        int before = open.partitions.writes.size();
+
+        assertThat(client.call("SET", "k", "v", "NOSUCH")).isEqualTo("-ERR syntax error");
+        assertThat(client.call("INCRBY", "k", "x")).isEqualTo("-ERR value is not an integer or out of range");
+
+        assertThat(open.partitions.writes).hasSize(before);
+    }
+
+    @Test
+    void aTransactionTakesCommandsOfAnyShape() {
+        talk(
+                """
+                > MULTI
+                OK
+                > MSETNX {t}a 1 {t}b 2
+                QUEUED
+                > MGET {t}b {t}c {t}a
+                QUEUED
+                > HSET {t}h f 1
+                QUEUED
+                > HSCAN {t}h 0
+                QUEUED
+                > HRANDFIELD {t}h -2
+                QUEUED
+                > FLUSHDB
+                QUEUED
+                > DEL {t}a {t}b {t}c
+                QUEUED
+                > EXEC
+                [1, [2, (nil), 1], 1, [0, [f, 1]], [f, f], -ERR 'flushdb' is not possible within a transaction, 2]
+                """);
+    }
+
     /** A larger operation would break the binlog of every replica that gets it. */
     @Test
     void whatFitsIntoNoLogEntryIsRejected() {

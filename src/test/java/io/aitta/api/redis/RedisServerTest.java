@@ -67,7 +67,7 @@ class RedisServerTest {
     void repliesComeInTheOrderOfTheCommands() {
         var late = new CompletableFuture<WriteReply>();
         open.partitions.onWrite = (partition, operation) ->
-                operation.getSet().getKey().toStringUtf8().equals("late") ? late : null;
+                operation.getRedis().getCommands(0).getArguments(1).toStringUtf8().equals("late") ? late : null;
         client.send("SET", "late", "1");
         client.send("SET", "soon", "2");
         client.send("GET", "soon");

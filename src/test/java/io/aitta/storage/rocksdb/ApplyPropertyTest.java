@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Change;
@@ -374,17 +375,11 @@ class ApplyPropertyTest {
                                         .setKey(key)
                                         .addAllFields(fields)
                                         .setTimeToLiveMillis(time))),
-                        Combinators.combine(keys, names.list().ofMinSize(1).ofMaxSize(2))
-                                .as((key, fields) -> encoded(operation -> operation
-                                        .getHashDeleteBuilder()
-                                        .setKey(key)
-                                        .addAllFields(fields))),
+                        Combinators.combine(keys, names, names)
+                                .as((key, one, other) -> Commands.write("hdel", key, one, other)),
                         Combinators.combine(keys, keys, Arbitraries.of(true, false))
-                                .as((key, to, keep) -> encoded(operation -> operation
-                                        .getMoveBuilder()
-                                        .setKey(key)
-                                        .setTo(to)
-                                        .setKeep(keep))),
+                                .as((key, to, keep) ->
+                                        keep ? Commands.write("copy", key, to, "REPLACE") : Commands.write("rename", key, to)),
                         Combinators.combine(keys, values, times, conditions, Arbitraries.of(true, false))
                                 .as((key, value, time, condition, previous) ->
                                         Operations.set(key, value, time, condition, previous, null)),

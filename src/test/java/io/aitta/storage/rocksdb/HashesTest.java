@@ -1,5 +1,7 @@
 package io.aitta.storage.rocksdb;
 
+import static io.aitta.kv.Commands.command;
+import static io.aitta.kv.Commands.texts;
 import static io.aitta.storage.rocksdb.Writes.apply;
 import static io.aitta.storage.rocksdb.Writes.open;
 import static io.aitta.storage.rocksdb.Writes.set;
@@ -8,15 +10,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.proto.record.v1.FieldPage;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.HashSetOperation;
-import io.aitta.proto.record.v1.KeyMoveOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisReply;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -51,20 +53,15 @@ class HashesTest {
     @Test
     void fieldsAreReadByNameAndInTheirOrder() {
         apply(replica, hash("h", Map.of("b", "2", "a", "1", "c", "3")), hash("ha", Map.of("x", "9")));
-        var named = get(GetOperation.newBuilder().addFields(utf8("c")).addFields(utf8("z")));
-        assertThat(named.getValue().getFields()).isEqualTo(3);
-        assertThat(named.getFields(0).getValue()).isEqualTo(utf8("3"));
-        assertThat(named.getFields(1).hasValue()).isFalse();
-        var first = get(GetOperation.newBuilder().setPage(FieldPage.newBuilder().setMaxFields(2)));
-        assertThat(first.getFieldsList())
-                .extracting(field -> field.getName().toStringUtf8())
-                .containsExactly("a", "b");
-        assertThat(first.getMore()).isTrue();
-        var rest = get(GetOperation.newBuilder().setPage(FieldPage.newBuilder().setAfter(utf8("b"))));
-        assertThat(rest.getFieldsList())
-                .extracting(field -> field.getValue().toStringUtf8())
-                .containsExactly("3");
-        assertThat(rest.getMore()).isFalse();
+        assertThat(read(command("hlen", "h")).getInteger()).isEqualTo(3);
+        assertThat(texts(read(command("hmget", "h", "c", "z")))).containsExactly("3", null);
+
+        var first = read(command("hkeys", "h").toBuilder().setMaxItems(2).build());
+        assertThat(texts(first)).containsExactly("a", "b");
+
+        var rest = read(command("hvals", "h").toBuilder().setCursor(first.getNext()).build());
+        assertThat(texts(rest)).containsExactly("3");
+        assertThat(rest.hasNext()).isFalse();
     }
 
     @Test
@@ -74,14 +71,15 @@ class HashesTest {
                 replica,
                 hash("h", Map.of("a", large, "b", large, "c", large)),
                 hash("h", Map.of("d", large, "e", large)));
-        var page = get(GetOperation.newBuilder().setPage(FieldPage.getDefaultInstance()));
-        assertThat(page.getFieldsCount()).isEqualTo(3);
-        assertThat(page.getMore()).isTrue();
-        var named = get(GetOperation.newBuilder().addAllFields(List.of(utf8("e"), utf8("d"), utf8("c"), utf8("b"))));
-        assertThat(named.getFieldsList())
-                .extracting(field -> field.getName().toStringUtf8())
-                .containsExactly("e", "d", "c");
-        assertThat(named.getMore()).isTrue();
+        var page = read(command("hgetall", "h"));
+        assertThat(page.getElementsCount()).isEqualTo(2 * 3);
+        assertThat(page.hasNext()).isTrue();
+
+        var named = command("hmget", "h", "e", "d", "c", "z");
+        var first = read(named);
+        assertThat(texts(first)).containsExactly(large, large, large);
+        assertThat(read(named.toBuilder().setCursor(first.getNext()).build()).getElementsList())
+                .containsExactly(Replies.NIL);
     }
 
     @ParameterizedTest
@@ -110,23 +108,24 @@ class HashesTest {
     }
 
     @Test
-    void aGetWithoutTheValueTellsEverythingElse() {
-        apply(replica, set("h", "text"));
-        var value = get(GetOperation.newBuilder().setWithoutValue(true));
-        assertThat(value.getValueLength()).isEqualTo(4);
-        assertThat(value.getValue()).isEqualTo(get("h").toBuilder().clearValue().build());
-        apply(replica, Operations.delete(utf8("h"), null), hash("h", Map.of("a", "1", "b", "2")));
-        var fields = get(GetOperation.newBuilder().setWithoutValue(true).addFields(utf8("a")));
-        assertThat(fields.getValueLength()).isZero();
-        assertThat(fields.getValue().getFields()).isEqualTo(2);
-        assertThat(fields.getFieldsList()).containsExactly(field("a", "1"));
+    void valuesAndCommandsAreReadTogether() {
+        apply(replica, set("v", "text"), hash("h", Map.of("a", "1")));
+        var value = Writes.gets("v").get(0);
+        var prefetched = Commands.read(command("get", "v")).toBuilder().setKey(utf8("v")).build();
+
+        var batched = replica.get(List.of(value, prefetched), 1);
+        var oneByOne = replica.get(List.of(value, prefetched, Commands.read(command("hget", "h", "a"))), 1);
+
+        assertThat(batched.get(0).getValue().getValue()).isEqualTo(utf8("text"));
+        assertThat(batched.get(1).getRedis().getText()).isEqualTo(utf8("text"));
+        assertThat(oneByOne).startsWith(batched.get(0), batched.get(1));
+        assertThat(oneByOne.get(2).getRedis().getText()).isEqualTo(utf8("1"));
     }
 
     @Test
     void aMovedHashHasItsFieldsUnderTheOtherKey() {
         apply(replica, hash("h", Map.of("a", "1", "b", "2")), hash("old", Map.of("z", "9")));
-        var move = KeyMoveOperation.newBuilder().setKey(utf8("h")).setTo(utf8("old"));
-        apply(replica, Operations.encode(Operation.newBuilder().setMove(move), null));
+        apply(replica, Commands.write("rename", "h", "old"));
         assertThat(fields()).isEqualTo(Map.of("old", 2));
     }
 
@@ -178,8 +177,8 @@ class HashesTest {
         }
     }
 
-    private GetOutcome get(GetOperation.Builder get) {
-        return replica.get(List.of(get.setKey(utf8("h")).build()), 1).get(0);
+    private RedisReply read(RedisCommand command) {
+        return replica.get(List.of(Commands.read(command)), 1).get(0).getRedis();
     }
 
     private io.aitta.proto.record.v1.StoredValue get(String key) {

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.proto.record.v1.FieldPage;
-import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -57,19 +57,19 @@ class ReadCostTest {
     @Test
     void newFieldsAreSetWithoutLookingAtThem() throws RocksDBException {
         var outcome = Writes.apply(replica, hash("a", "past", 50)).get(0);
-        assertThat(outcome.getHashSet().getAdded()).isEqualTo(50);
+        assertThat(outcome.hasHashSet()).isTrue();
+        assertThat(replica.get(Writes.gets("a"), 1).get(0).getValue().getFields()).isEqualTo(1 + 50);
         assertThat(removedRowsLookedAt()).isZero();
     }
 
     @Test
     void fieldsAreReadWithoutLookingAtThem() throws RocksDBException {
-        var missing = GetOperation.newBuilder().addFields(utf8("x"));
-        var all = GetOperation.newBuilder().setPage(FieldPage.getDefaultInstance());
-        for (GetOperation.Builder get : List.of(missing, all)) {
-            for (String key : List.of("a", "b")) {
-                var outcome = replica.get(List.of(get.setKey(utf8(key)).build()), 1);
-                assertThat(outcome.get(0).getFieldsCount()).isEqualTo(key.equals("a") ? 1 : 0);
-            }
+        for (String key : List.of("a", "b")) {
+            var missing = Commands.read(Commands.command("hget", key, "x"));
+            var all = Commands.read(Commands.command("hkeys", key));
+            var outcomes = replica.get(List.of(missing, all), 1);
+            assertThat(outcomes.get(0).getRedis()).isEqualTo(Replies.NIL);
+            assertThat(outcomes.get(1).getRedis().getElementsCount()).isEqualTo(key.equals("a") ? 1 : 0);
         }
         assertThat(removedRowsLookedAt()).isZero();
     }
@@ -77,9 +77,9 @@ class ReadCostTest {
     @Test
     void valuesThatAreNotAskedForAreNotInMemoryTogether() throws RocksDBException {
         Writes.apply(replica, Writes.set("v", new byte[100_000]));
-        var get = GetOperation.newBuilder().setKey(utf8("v")).setWithoutValue(true);
-        var outcomes = replica.get(Collections.nCopies(10, get.build()), 1);
-        assertThat(outcomes).hasSize(10).allMatch(outcome -> outcome.getValueLength() == 100_000);
+        var get = Commands.read(Commands.command("strlen", "v"));
+        var outcomes = replica.get(Collections.nCopies(10, get), 1);
+        assertThat(outcomes).hasSize(10).allMatch(outcome -> outcome.getRedis().getInteger() == 100_000);
         // This counts the values that one call reads at once, which would be in memory together.
         assertThat(engine.db().getPerfContext().getMultigetReadBytes()).isZero();
     }

@@ -1,11 +1,17 @@
-package io.aitta.api.redis;
+package io.aitta.kv.redis;
 
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Decimal;
+import io.aitta.proto.v1.ErrorReason;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 
 /** Reads numbers by the rules of Redis. Integers have no blanks, plus signs or leading zeros. */
-final class Numbers {
+public final class Numbers {
     private static final int MAX_DIGITS = 20;
     private static final Pattern INFINITE = Pattern.compile("(?i)[+-]?inf(inity)?");
     private static final Pattern DECIMAL =
@@ -29,13 +35,28 @@ final class Numbers {
         return text;
     }
 
+    /**
+     * Adds two decimal numbers, and returns the sum as it is stored.
+     *
+     * @param current empty counts as 0
+     * @param notANumber the error message if one of them is not a number in the range of {@link Decimal}
+     */
+    static ByteString add(Optional<ByteString> current, String amount, String notANumber) {
+        Function<ByteString, BigDecimal> parse = text ->
+                Decimal.parseFraction(text).orElseThrow(() -> new RedisException(ErrorReason.NOT_A_NUMBER, notANumber));
+        var sum = current.map(parse).orElse(BigDecimal.ZERO).add(parse.apply(ByteString.copyFromUtf8(amount)));
+        return Decimal.rounded(sum)
+                .map(rounded -> ByteString.copyFromUtf8(Decimal.format(rounded)))
+                .orElseThrow(() -> new RedisException(ErrorReason.OVERFLOW, "ERR increment would produce NaN or Infinity"));
+    }
+
     /** @return empty if it is not a signed 64-bit number */
-    static OptionalLong read(byte[] text) {
-        if (text.length > MAX_DIGITS) {
+    public static OptionalLong read(ByteString text) {
+        if (text.size() > MAX_DIGITS) {
             return OptionalLong.empty();
         }
         try {
-            String digits = new String(text, StandardCharsets.ISO_8859_1);
+            String digits = text.toString(StandardCharsets.ISO_8859_1);
             long number = Long.parseLong(digits);
             return Long.toString(number).equals(digits) ? OptionalLong.of(number) : OptionalLong.empty();
         } catch (NumberFormatException none) {

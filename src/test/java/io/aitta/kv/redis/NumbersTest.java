@@ -1,9 +1,9 @@
-package io.aitta.api.redis;
+package io.aitta.kv.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.nio.charset.StandardCharsets;
+import com.google.protobuf.ByteString;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -12,7 +12,7 @@ class NumbersTest {
     @ParameterizedTest
     @ValueSource(longs = {0, 1, -1, 10, 9_999_999_999L, Long.MAX_VALUE, Long.MIN_VALUE})
     void numbersAreRead(long number) {
-        assertThat(Numbers.read(Long.toString(number).getBytes(StandardCharsets.US_ASCII)))
+        assertThat(Numbers.read(ByteString.copyFromUtf8(Long.toString(number))))
                 .hasValue(number);
     }
 
@@ -33,7 +33,7 @@ class NumbersTest {
                 "123456789012345678901"
             })
     void whatRedisDoesNotTakeForANumberIsNone(String text) {
-        assertThat(Numbers.read(text.getBytes(StandardCharsets.US_ASCII))).isEmpty();
+        assertThat(Numbers.read(ByteString.copyFromUtf8(text))).isEmpty();
     }
 
     @Test

@@ -1,0 +1,68 @@
+package io.aitta.kv;
+
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Replies;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.Optional;
+
+/** Serves reads on any replica. A Redis command runs as on the primary, but over a view that cannot be written. */
+public final class Queries {
+    private Queries() {}
+
+    /** Whether a read needs nothing but the value of its key, so that the store can read many of them at once. */
+    public static boolean needsOnlyValue(GetOperation get) {
+        return !get.getKey().isEmpty();
+    }
+
+    /**
+     * Serves a read that {@link #needsOnlyValue}.
+     *
+     * @param stored the key's row, expired or not
+     */
+    public static GetOutcome serve(GetOperation get, Optional<StoredValue> stored, long nowMillis) {
+        return serve(get, KeySpace.ofValue(get.getKey(), stored, nowMillis));
+    }
+
+    /**
+     * Serves any read.
+     *
+     * @param rows must not change during the call
+     * @throws RowReader.Failure if they cannot be read
+     */
+    public static GetOutcome serve(GetOperation get, RowReader rows, long nowMillis) {
+        return serve(get, KeySpace.readOnly(rows, nowMillis));
+    }
+
+    private static GetOutcome serve(GetOperation get, KeySpace keys) {
+        var outcome = GetOutcome.newBuilder();
+        if (get.hasRedis()) {
+            outcome.setRedis(run(get.getRedis(), keys));
+        } else {
+            keys.get(get.getKey()).ifPresent(outcome::setValue);
+        }
+        return outcome.build();
+    }
+
+    private static RedisReply run(RedisRequest request, KeySpace keys) {
+        if (!DataCommands.isComplete(request)) {
+            return Replies.error(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
+        }
+        try {
+            return DataCommands.run(request, keys);
+        } catch (Rejected rejected) {
+            return Replies.error(rejected.reason(), rejected.getMessage());
+        } catch (MeteredRows.LimitExceeded exceeded) {
+            return Replies.error(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
+        } catch (RowReader.Failure failure) {
+            throw failure;
+        } catch (RuntimeException bug) {
+            // It must not stop the replica. The node that has received the command logs the error.
+            return Replies.error(ErrorReason.INTERNAL, "the command failed: " + bug);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisTable;
+import java.util.List;
+
+/**
+ * A Redis command on keys: a function, and what the node must know to get it to the keys. {@link DataCommands} lists
+ * them all.
+ */
+public final class DataCommand {
+    /** What a command does to its keys. */
+    public enum Access {
+        READ,
+        /** Reads nothing but its key's value, and returns it. The store reads the values of such commands together. */
+        READ_VALUE,
+        /** Writes, but cannot make the data larger, so it is allowed when a disk is nearly full. */
+        SHRINK,
+        GROW
+    }
+
+    /**
+     * How a command with keys in several partitions is divided. Each key takes the arguments up to the next key with it.
+     * The replies are merged: see {@link Replies#merge}.
+     */
+    public enum Split {
+        /** Its keys must share a partition. */
+        NEVER,
+        /** One command for each key, in their order. */
+        BY_KEY,
+        /** One command for each partition, if that fits into a log entry; otherwise one for each key. */
+        BY_PARTITION
+    }
+
+    /**
+     * Checks the arguments, and returns the work on the keys. The node that receives a command calls it too and drops
+     * the result, so wrong arguments cost neither a message nor a log entry.
+     */
+    @FunctionalInterface
+    interface Definition {
+        Action prepare(Invocation call);
+    }
+
+    /** Throws {@link Rejected} or {@link RedisException} only before its first write, since MULTI undoes nothing. */
+    @FunctionalInterface
+    interface Action {
+        RedisReply run(KeySpace keys) throws Rejected;
+    }
+
+    private final String name;
+    private final ByteString nameBytes;
+    private final int arity;
+    private final Access access;
+    private final Keys keys;
+    private final Split split;
+    private final Definition definition;
+
+    DataCommand(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
+        this.name = name;
+        this.nameBytes = ByteString.copyFromUtf8(name);
+        this.arity = arity;
+        this.access = access;
+        this.keys = keys;
+        this.split = split;
+        this.definition = definition;
+    }
+
+    /** In lower case. */
+    public String name() {
+        return name;
+    }
+
+    /** The number of arguments, including the command's name; -N: at least N. */
+    public int arity() {
+        return arity;
+    }
+
+    public Access access() {
+        return access;
+    }
+
+    public boolean isRead() {
+        return access == Access.READ || access == Access.READ_VALUE;
+    }
+
+    public Keys keys() {
+        return keys;
+    }
+
+    public Split split() {
+        return split;
+    }
+
+    /** This command with arguments, which do not include its name. */
+    public RedisCommand with(List<ByteString> arguments) {
+        return RedisCommand.newBuilder()
+                .addArguments(nameBytes)
+                .addAllArguments(arguments)
+                .build();
+    }
+
+    /** @throws RedisException if the arguments are wrong, whatever the keys hold */
+    public void check(RedisCommand command, RedisTable table, long nowMillis) {
+        prepare(command, table, nowMillis);
+    }
+
+    Action prepare(RedisCommand command, RedisTable table, long nowMillis) {
+        var call = new Invocation(name, command, table, nowMillis);
+        if (arity >= 0 ? call.size() != arity : call.size() < -arity) {
+            throw call.wrongArity();
+        }
+        var action = definition.prepare(call);
+        keys.positions(call.size()).forEach(call::checkKey);
+        return action;
+    }
+}

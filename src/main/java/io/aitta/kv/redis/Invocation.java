@@ -1,0 +1,100 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisTable;
+
+/** A command's arguments, with the settings of its table and the time. Methods throw {@link RedisException}. */
+final class Invocation extends Arguments {
+    private final RedisCommand command;
+    private final RedisTable table;
+    private final long nowMillis;
+
+    Invocation(String name, RedisCommand command, RedisTable table, long nowMillis) {
+        super(name, command.getArgumentsList());
+        this.command = command;
+        this.table = table;
+        this.nowMillis = nowMillis;
+    }
+
+    RedisTable table() {
+        return table;
+    }
+
+    /** The time to live of a new key, unless the command names one; 0: it never expires. */
+    long defaultTimeToLiveMillis() {
+        return table.getDefaultTimeToLiveMillis();
+    }
+
+    /** The {@code next} of the previous part of the reply; null for the first part. */
+    ByteString cursor() {
+        return command.hasCursor() ? command.getCursor() : null;
+    }
+
+    /** Whether a part of a reply is complete with so many items, for which so many bytes were read. */
+    boolean isPartFull(int items, long bytes) {
+        return bytes >= SizeLimits.FIELDS_READ || command.getMaxItems() > 0 && items >= command.getMaxItems();
+    }
+
+    /** Checks the length of a key. Unlike in Redis, it must have at least one byte. */
+    void checkKey(int position) {
+        if (bytes(position).isEmpty()) {
+            throw new RedisException("ERR a key has at least one byte");
+        }
+        limited(position, "key", table.getMaxKeyBytes());
+    }
+
+    /** Returns an argument that will be stored as a value. */
+    ByteString newValue(int position) {
+        return limited(position, "string", table.getMaxValueBytes());
+    }
+
+    /** Returns an argument that will be the name of a field. gRPC, which restores backups, has the same limit. */
+    ByteString fieldName(int position) {
+        return limited(position, "field name", table.getMaxNameBytes());
+    }
+
+    private ByteString limited(int position, String what, int limit) {
+        if (bytes(position).size() > limit) {
+            throw RedisException.tooLarge(what, limit);
+        }
+        return bytes(position);
+    }
+
+    /** Reads an option such as EX and its number, as a time in milliseconds since 1970. */
+    long expiryOption(int position) {
+        if (!hasAfter(position)) {
+            throw RedisException.syntax();
+        }
+        return switch (word(position)) {
+            case "EX" -> positiveExpiry(position + 1, 1000, true);
+            case "PX" -> positiveExpiry(position + 1, 1, true);
+            case "EXAT" -> positiveExpiry(position + 1, 1000, false);
+            case "PXAT" -> positiveExpiry(position + 1, 1, false);
+            default -> throw RedisException.syntax();
+        };
+    }
+
+    /** As {@link #expiry}, for a number that must be above 0. */
+    long positiveExpiry(int position, long unitMillis, boolean isRelative) {
+        if (integer(position) <= 0) {
+            throw invalidExpiry();
+        }
+        return expiry(position, unitMillis, isRelative);
+    }
+
+    /**
+     * Reads a time, in milliseconds since 1970. Numbers up to 0 become 1, because 0 means never.
+     *
+     * @param isRelative whether the number counts from now
+     */
+    long expiry(int position, long unitMillis, boolean isRelative) {
+        long number = integer(position);
+        long from = isRelative ? nowMillis : 0;
+        if (number > (Long.MAX_VALUE - from) / unitMillis || number < Long.MIN_VALUE / unitMillis) {
+            throw invalidExpiry();
+        }
+        return number <= 0 ? 1 : from + number * unitMillis;
+    }
+}

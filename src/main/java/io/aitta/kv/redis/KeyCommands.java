@@ -1,0 +1,242 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.KeySpan;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.proto.record.v1.HashField;
+import io.aitta.proto.record.v1.StoredValue;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/** Commands on keys of any type. */
+final class KeyCommands {
+    /** The longest value that Redis calls "embstr". */
+    private static final int LONGEST_EMBEDDED = 44;
+
+    private KeyCommands() {}
+
+    static Action delete(Invocation call) {
+        return keys -> {
+            int existed = 0;
+            for (var key : call.from(1)) {
+                existed += keys.get(key).isPresent() ? 1 : 0;
+                keys.delete(key);
+            }
+            return Replies.integer(existed);
+        };
+    }
+
+    static Action exists(Invocation call) {
+        return keys -> Replies.integer(
+                call.from(1).stream().filter(key -> keys.get(key).isPresent()).count());
+    }
+
+    static Action type(Invocation call) {
+        return keys -> Replies.status(keys.get(call.bytes(1))
+                .map(value -> value.getFields() > 0 ? "hash" : "string")
+                .orElse("none"));
+    }
+
+    /** The part of WATCH that reads keys. The connection remembers their versions until EXEC. */
+    static Action versions(Invocation call) {
+        return keys -> {
+            var versions = Replies.array();
+            call.from(1).forEach(key -> versions.addElements(Replies.integer(keys.versionOf(key))));
+            return versions.build();
+        };
+    }
+
+    /** Removes all keys of the table that the client has selected. Other tables stay as they are. */
+    static Action flush(Invocation call) {
+        if (call.size() > 2 || call.size() == 2 && !Set.of("ASYNC", "SYNC").contains(call.word(1))) {
+            throw RedisException.syntax();
+        }
+        return keys -> {
+            keys.deleteRange(KeySpan.ALL);
+            return Replies.OK;
+        };
+    }
+
+    // ---- expiry -------------------------------------------------------------------------------------------------
+
+    /** A time in the past removes the key. */
+    static Action expire(Invocation call, long unitMillis, boolean isRelative) {
+        long newMillis = call.expiry(2, unitMillis, isRelative);
+        var options = expireOptions(call);
+        return keys -> {
+            var current = keys.get(call.bytes(1));
+            if (current.isEmpty()) {
+                return Replies.flag(false);
+            }
+            long oldMillis = current.get().getExpiresAtMillis();
+            // 0 means never, which is later than all other times. As an unsigned number, 0 minus 1 is the largest.
+            int order = Long.compareUnsigned(newMillis - 1, oldMillis - 1);
+            if (options.contains(oldMillis == 0 ? "XX" : "NX")
+                    || options.contains("GT") && order <= 0
+                    || options.contains("LT") && order >= 0) {
+                return Replies.flag(false);
+            }
+            keys.expire(call.bytes(1), newMillis);
+            return Replies.flag(true);
+        };
+    }
+
+    private static Set<String> expireOptions(Invocation call) {
+        var options = new LinkedHashSet<String>();
+        for (int i = 3; i < call.size(); i++) {
+            switch (call.word(i)) {
+                case "NX", "XX", "GT", "LT" -> options.add(call.word(i));
+                default -> throw new RedisException("ERR Unsupported option " + call.text(i));
+            }
+        }
+        if (options.contains("NX") && options.size() > 1) {
+            throw new RedisException("ERR NX and XX, GT or LT options at the same time are not compatible");
+        }
+        if (options.contains("GT") && options.contains("LT")) {
+            throw new RedisException("ERR GT and LT options at the same time are not compatible");
+        }
+        return options;
+    }
+
+    static Action persist(Invocation call) {
+        return keys -> Replies.flag(keys.expire(call.bytes(1), 0));
+    }
+
+    /** @param isRelative whether to reply with the time to live instead of the expiry time */
+    static Action expiry(Invocation call, long unitMillis, boolean isRelative) {
+        return keys -> {
+            var current = keys.get(call.bytes(1));
+            if (current.isEmpty()) {
+                return Replies.integer(-2);
+            }
+            long expiresAt = current.get().getExpiresAtMillis();
+            if (expiresAt == 0 || expiresAt == Long.MAX_VALUE) {
+                return Replies.integer(-1);
+            }
+            long millis = isRelative ? expiresAt - keys.nowMillis() : expiresAt;
+            return Replies.integer(millis / unitMillis + (2 * (millis % unitMillis) >= unitMillis ? 1 : 0));
+        };
+    }
+
+    // ---- moving -------------------------------------------------------------------------------------------------
+
+    /** @param onlyMissing whether the command is RENAMENX, whose reply says whether it has renamed the key */
+    static Action rename(Invocation call, boolean onlyMissing) {
+        var from = call.bytes(1);
+        var to = call.bytes(2);
+        return keys -> {
+            var value = keys.get(from).orElseThrow(() -> new RedisException("ERR no such key"));
+            if (onlyMissing && keys.get(to).isPresent()) {
+                return Replies.flag(false);
+            }
+            if (!from.equals(to)) {
+                copy(keys, from, value, to);
+                keys.delete(from);
+            }
+            return onlyMissing ? Replies.flag(true) : Replies.OK;
+        };
+    }
+
+    static Action copy(Invocation call) {
+        boolean replaces = copyReplaces(call);
+        var from = call.bytes(1);
+        var to = call.bytes(2);
+        if (from.equals(to)) {
+            throw new RedisException("ERR source and destination objects are the same");
+        }
+        return keys -> {
+            var value = keys.get(from);
+            if (value.isEmpty() || !replaces && keys.get(to).isPresent()) {
+                return Replies.flag(false);
+            }
+            copy(keys, from, value.get(), to);
+            return Replies.flag(true);
+        };
+    }
+
+    private static boolean copyReplaces(Invocation call) {
+        boolean replaces = false;
+        for (int i = 3; i < call.size(); i++) {
+            if (call.word(i).equals("REPLACE")) {
+                replaces = true;
+            } else if (!call.word(i).equals("DB") || !call.hasAfter(i)) {
+                throw RedisException.syntax();
+            } else if (call.integer(++i) != 0 || !call.table().getIsDefault()) {
+                throw new RedisException("ERR DB index is out of range");
+            }
+        }
+        return replaces;
+    }
+
+    private static void copy(KeySpace keys, ByteString from, StoredValue value, ByteString to) {
+        if (value.getFields() == 0) {
+            keys.put(to, value.getValue(), value.getExpiresAtMillis());
+            return;
+        }
+        var fields = new ArrayList<HashField>();
+        long[] bytes = {0};
+        keys.fields(from).visit(null, field -> {
+            fields.add(field);
+            bytes[0] += field.getSerializedSize();
+            // More could not be written, and putFields will say so.
+            return bytes[0] <= SizeLimits.OPERATION_CHANGES;
+        });
+        if (keys.get(to).isPresent()) {
+            keys.delete(to);
+        }
+        keys.putFields(to, fields, value.getFields(), value.getExpiresAtMillis());
+    }
+
+    // ---- inspecting ---------------------------------------------------------------------------------------------
+
+    static Action object(Invocation call) {
+        boolean wantsEncoding = call.word(1).equals("ENCODING");
+        if (!wantsEncoding && !call.word(1).equals("REFCOUNT")) {
+            throw call.unknownSubcommand();
+        }
+        if (call.size() != 3) {
+            throw call.wrongSubcommandArity();
+        }
+        return keys -> keys.get(call.bytes(2))
+                .map(value -> wantsEncoding ? Replies.bulk(ByteString.copyFromUtf8(encoding(value))) : Replies.integer(1))
+                .orElse(Replies.NIL);
+    }
+
+    /** The encoding that Redis would use. Here all values are stored alike. */
+    private static String encoding(StoredValue value) {
+        if (value.getFields() > 0) {
+            return "hashtable";
+        }
+        if (Numbers.read(value.getValue()).isPresent()) {
+            return "int";
+        }
+        return value.getValue().size() <= LONGEST_EMBEDDED ? "embstr" : "raw";
+    }
+
+    /** Returns the size of a key and its content in bytes, without the overhead or the compression of the store. */
+    static Action memory(Invocation call) {
+        if (!call.word(1).equals("USAGE")) {
+            throw call.unknownSubcommand();
+        }
+        if (call.size() != 3 && !(call.size() == 5 && call.word(3).equals("SAMPLES"))) {
+            throw RedisException.syntax();
+        }
+        var key = call.bytes(2);
+        return keys -> {
+            var current = keys.get(key);
+            if (current.isEmpty()) {
+                return Replies.NIL;
+            }
+            long ownBytes = (call.cursor() == null ? key.size() : 0) + current.get().getValue().size();
+            var usage = Replies.integer(ownBytes).toBuilder();
+            if (current.get().getFields() > 0) {
+                HashCommands.visitPart(call, keys.fields(key), usage, field -> usage.setInteger(
+                        usage.getInteger() + field.getName().size() + field.getValue().size()));
+            }
+            return usage.build();
+        };
+    }
+}

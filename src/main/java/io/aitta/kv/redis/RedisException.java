@@ -1,0 +1,64 @@
+package io.aitta.kv.redis;
+
+import io.aitta.proto.v1.ErrorReason;
+import java.util.Locale;
+
+/** An error reply to a Redis command. It has no stack trace, because it is a reply, not a bug. */
+public final class RedisException extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    private final ErrorReason reason;
+
+    /** @param text the error text of Redis, which begins with a code, such as ERR */
+    public RedisException(String text) {
+        this(ErrorReason.MALFORMED_REQUEST, text);
+    }
+
+    /** @param reason for the node's metrics and logs */
+    public RedisException(ErrorReason reason, String text) {
+        this(reason, text, null);
+    }
+
+    public RedisException(ErrorReason reason, String text, Throwable cause) {
+        super(text, cause, false, false);
+        this.reason = reason;
+    }
+
+    public static RedisException syntax() {
+        return new RedisException("ERR syntax error");
+    }
+
+    /** @param name the command, with its subcommand if it has one, as in {@code client|getname} */
+    public static RedisException wrongArity(String name) {
+        return new RedisException("ERR wrong number of arguments for '" + name + "' command");
+    }
+
+    /** @param what names the part that is too large, such as {@code key} */
+    public static RedisException tooLarge(String what, int limit) {
+        return new RedisException(
+                String.format(Locale.ROOT, "ERR %s exceeds maximum allowed size (%,d bytes)", what, limit));
+    }
+
+    /** Gives an error of this store the code and the text that Redis has for a similar one. */
+    public static String text(ErrorReason reason, String message) {
+        return switch (reason) {
+            case WRONG_TYPE -> "WRONGTYPE Operation against a key holding the wrong kind of value";
+            case NOT_A_NUMBER -> "ERR value is not an integer or out of range";
+            case OVERFLOW -> "ERR increment or decrement would overflow";
+            case VALUE_TOO_LARGE -> "ERR string exceeds maximum allowed size (" + message + ")";
+            // Clients of a cluster retry these.
+            case NO_QUORUM, NO_PRIMARY, STOPPING, DISK_STALLED, PARTITION_NOT_FOUND -> "CLUSTERDOWN " + message;
+            case OVERLOADED, SESSION_FULL, QUOTA_EXCEEDED, TOO_STALE -> "TRYAGAIN " + message;
+            case DISK_FULL -> "OOM " + message;
+            case NO_TOKEN -> "NOAUTH Authentication required.";
+            case UNKNOWN_TOKEN -> "WRONGPASS invalid username-password pair or user is disabled.";
+            case PERMISSION_DENIED -> "NOPERM " + message;
+            case OUTCOME_UNKNOWN -> "UNKNOWN the write may or may not have been done: " + message;
+            default -> "ERR " + message;
+        };
+    }
+
+    public ErrorReason reason() {
+        return reason;
+    }
+}

@@ -1,0 +1,83 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisReply.Kind;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
+import java.util.Optional;
+
+/** Makes the replies of commands. They are values, which the Redis port writes in the client's protocol version. */
+public final class Replies {
+    public static final RedisReply OK = status("OK");
+    public static final RedisReply NIL = of(Kind.NIL).build();
+    public static final RedisReply NIL_ARRAY = of(Kind.NIL_ARRAY).build();
+
+    private Replies() {}
+
+    private static RedisReply.Builder of(Kind kind) {
+        return RedisReply.newBuilder().setKind(kind);
+    }
+
+    public static RedisReply status(String text) {
+        return of(Kind.STATUS).setText(ByteString.copyFromUtf8(text)).build();
+    }
+
+    public static RedisReply error(RedisException error) {
+        return of(Kind.ERROR)
+                .setReason(error.reason())
+                .setText(ByteString.copyFromUtf8(error.getMessage()))
+                .build();
+    }
+
+    /** An error of this store: see {@link RedisException#text}. */
+    public static RedisReply error(ErrorReason reason, String message) {
+        return error(new RedisException(reason, RedisException.text(reason, message)));
+    }
+
+    public static RedisReply integer(long number) {
+        return of(Kind.INTEGER).setInteger(number).build();
+    }
+
+    /** The integer 1 for yes, 0 for no. */
+    public static RedisReply flag(boolean yes) {
+        return integer(yes ? 1 : 0);
+    }
+
+    public static RedisReply bulk(ByteString bytes) {
+        return of(Kind.BULK).setText(bytes).build();
+    }
+
+    public static RedisReply bulkOrNil(Optional<ByteString> bytes) {
+        return bytes.map(Replies::bulk).orElse(NIL);
+    }
+
+    public static RedisReply.Builder array() {
+        return of(Kind.ARRAY);
+    }
+
+    /** Its elements are names, each followed by its value. */
+    public static RedisReply.Builder map() {
+        return of(Kind.MAP);
+    }
+
+    /**
+     * Merges the replies to the parts of a command: integers are added, and arrays and maps are concatenated. Of other
+     * replies the last one counts.
+     *
+     * @param parts at least one
+     */
+    public static RedisReply merge(List<RedisReply> parts) {
+        var last = parts.get(parts.size() - 1);
+        if (parts.size() == 1) {
+            return last;
+        }
+        var whole = last.toBuilder().clearInteger().clearElements();
+        for (var part : parts) {
+            if (part.getKind() == last.getKind()) {
+                whole.setInteger(whole.getInteger() + part.getInteger()).addAllElements(part.getElementsList());
+            }
+        }
+        return whole.build();
+    }
+}

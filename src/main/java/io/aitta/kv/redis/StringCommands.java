@@ -1,0 +1,261 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.Strings;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.StoredValue;
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/** Commands on string values. */
+final class StringCommands {
+    private StringCommands() {}
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    static Action get(Invocation call) {
+        return keys -> Replies.bulkOrNil(Strings.get(keys, call.bytes(1)));
+    }
+
+    static Action getMany(Invocation call) {
+        return keys -> {
+            var values = Replies.array();
+            for (var key : call.from(1)) {
+                var string = keys.get(key).filter(stored -> stored.getFields() == 0);
+                values.addElements(Replies.bulkOrNil(string.map(StoredValue::getValue)));
+            }
+            return values.build();
+        };
+    }
+
+    static Action length(Invocation call) {
+        return keys -> Replies.integer(
+                Strings.get(keys, call.bytes(1)).orElse(ByteString.EMPTY).size());
+    }
+
+    static Action getRange(Invocation call) {
+        long from = call.integer(2);
+        long to = call.integer(3);
+        return keys -> Replies.bulk(range(Strings.get(keys, call.bytes(1)).orElse(ByteString.EMPTY), from, to));
+    }
+
+    /** Returns a part of a value, both ends included. Positions below 0 are counted from the end. */
+    private static ByteString range(ByteString value, long from, long to) {
+        if (from < 0 && to < 0 && from > to) {
+            return ByteString.EMPTY;
+        }
+        long first = Math.max(0, from < 0 ? value.size() + from : from);
+        long last = Math.min(value.size() - 1L, Math.max(0, to < 0 ? value.size() + to : to));
+        // A copy, because a view would keep the whole value in memory until the client has read the reply.
+        return first > last
+                ? ByteString.EMPTY
+                : ByteString.copyFrom(value.substring((int) first, (int) last + 1).asReadOnlyByteBuffer());
+    }
+
+    // ---- setting ------------------------------------------------------------------------------------------------
+
+    static Action set(Invocation call) {
+        return new SetCommand(call);
+    }
+
+    /** SET with its options. */
+    private static final class SetCommand implements Action {
+        private final Invocation call;
+        private final ByteString key;
+        private final ByteString value;
+
+        /** NX, XX or IFEQ; null: none. */
+        private String condition;
+
+        private ByteString expected;
+        private boolean returnsPrevious;
+        private boolean keepsExpiry;
+        /** 0: the command names no time. */
+        private long expiresAtMillis;
+
+        SetCommand(Invocation call) {
+            this.call = call;
+            key = call.bytes(1);
+            value = call.newValue(2);
+            for (int i = 3; i < call.size(); i++) {
+                String option = call.word(i);
+                switch (option) {
+                    case "NX", "XX" -> {
+                        requireNone(condition != null);
+                        condition = option;
+                    }
+                    case "IFEQ" -> {
+                        requireNone(condition != null || !call.hasAfter(i));
+                        condition = option;
+                        expected = call.bytes(++i);
+                    }
+                    case "GET" -> returnsPrevious = true;
+                    default -> {
+                        requireNone(keepsExpiry || expiresAtMillis != 0);
+                        keepsExpiry = option.equals("KEEPTTL");
+                        expiresAtMillis = keepsExpiry ? 0 : call.expiryOption(i++);
+                    }
+                }
+            }
+        }
+
+        @Override
+        public RedisReply run(KeySpace keys) throws Rejected {
+            var previous = returnsPrevious ? Replies.bulkOrNil(Strings.get(keys, key)) : Replies.NIL;
+            if (condition != null && !holds(keys)) {
+                return previous;
+            }
+            if (keepsExpiry) {
+                keys.put(key, value, keys.keptExpiry(key, 0));
+            } else {
+                keys.put(key, value, expiresAtMillis != 0 ? expiresAtMillis : defaultExpiry(call, keys));
+            }
+            return returnsPrevious ? previous : Replies.OK;
+        }
+
+        private boolean holds(KeySpace keys) throws Rejected {
+            return expected != null
+                    ? Strings.get(keys, key).equals(Optional.of(expected))
+                    : keys.get(key).isPresent() == condition.equals("XX");
+        }
+    }
+
+    private static long defaultExpiry(Invocation call, KeySpace keys) {
+        return keys.expiresAt(call.defaultTimeToLiveMillis());
+    }
+
+    private static void requireNone(boolean conflict) {
+        if (conflict) {
+            throw RedisException.syntax();
+        }
+    }
+
+    static Action setWithTime(Invocation call, long unitMillis) {
+        var value = call.newValue(3);
+        long expiresAtMillis = call.positiveExpiry(2, unitMillis, true);
+        return keys -> {
+            keys.put(call.bytes(1), value, expiresAtMillis);
+            return Replies.OK;
+        };
+    }
+
+    static Action getAndSet(Invocation call) {
+        var value = call.newValue(2);
+        return keys -> {
+            var previous = Strings.get(keys, call.bytes(1));
+            keys.put(call.bytes(1), value, defaultExpiry(call, keys));
+            return Replies.bulkOrNil(previous);
+        };
+    }
+
+    static Action setMany(Invocation call) {
+        if (call.size() % 2 == 0) {
+            throw call.wrongArity();
+        }
+        for (int i = 2; i < call.size(); i += 2) {
+            call.newValue(i);
+        }
+        return keys -> {
+            for (int i = 1; i < call.size(); i += 2) {
+                keys.put(call.bytes(i), call.bytes(i + 1), defaultExpiry(call, keys));
+            }
+            return Replies.OK;
+        };
+    }
+
+    static Action setManyIfMissing(Invocation call) {
+        var set = setMany(call);
+        return keys -> {
+            for (int i = 1; i < call.size(); i += 2) {
+                if (keys.get(call.bytes(i)).isPresent()) {
+                    return Replies.flag(false);
+                }
+            }
+            set.run(keys);
+            return Replies.flag(true);
+        };
+    }
+
+    // ---- changing -----------------------------------------------------------------------------------------------
+
+    static Action append(Invocation call) {
+        return write(call, OptionalLong.empty(), call.newValue(2));
+    }
+
+    static Action setRange(Invocation call) {
+        long offset = call.integer(2);
+        if (offset < 0) {
+            throw new RedisException("ERR offset is out of range");
+        }
+        var value = call.bytes(3);
+        if (value.isEmpty()) {
+            return length(call);
+        }
+        if (offset > call.table().getMaxValueBytes() - value.size()) {
+            throw RedisException.tooLarge("string", call.table().getMaxValueBytes());
+        }
+        return write(call, OptionalLong.of(offset), value);
+    }
+
+    private static Action write(Invocation call, OptionalLong offset, ByteString bytes) {
+        return keys -> Replies.integer(Strings.write(
+                keys, call.bytes(1), offset, bytes, call.table().getMaxValueBytes(), call.defaultTimeToLiveMillis()));
+    }
+
+    static Action increment(Invocation call, long amount) {
+        return keys -> Replies.integer(Strings.increment(keys, call.bytes(1), amount, call.defaultTimeToLiveMillis()));
+    }
+
+    static Action decrementBy(Invocation call) {
+        long amount = call.integer(2);
+        if (amount == Long.MIN_VALUE) {
+            throw new RedisException("ERR decrement would overflow");
+        }
+        return increment(call, -amount);
+    }
+
+    static Action incrementByDecimal(Invocation call) {
+        var key = call.bytes(1);
+        String amount = Numbers.decimal(call.text(2), "ERR increment would produce NaN or Infinity");
+        return keys -> {
+            var sum = Numbers.add(Strings.get(keys, key), amount, "ERR value is not a valid float");
+            keys.put(key, sum, keys.keptExpiry(key, call.defaultTimeToLiveMillis()));
+            return Replies.bulk(sum);
+        };
+    }
+
+    static Action getAndDelete(Invocation call) {
+        return keys -> {
+            var previous = Strings.get(keys, call.bytes(1));
+            keys.delete(call.bytes(1));
+            return Replies.bulkOrNil(previous);
+        };
+    }
+
+    static Action deleteIfEqual(Invocation call) {
+        return keys -> {
+            boolean isEqual = Strings.get(keys, call.bytes(1)).equals(Optional.of(call.bytes(2)));
+            if (isEqual) {
+                keys.delete(call.bytes(1));
+            }
+            return Replies.flag(isEqual);
+        };
+    }
+
+    static Action getAndExpire(Invocation call) {
+        if (call.size() == 2) {
+            return get(call);
+        }
+        boolean persists = call.word(2).equals("PERSIST");
+        long expiresAtMillis = persists ? 0 : call.expiryOption(2);
+        requireNone(call.size() != (persists ? 3 : 4));
+        return keys -> {
+            var value = Strings.get(keys, call.bytes(1));
+            keys.expire(call.bytes(1), expiresAtMillis);
+            return Replies.bulkOrNil(value);
+        };
+    }
+}

@@ -1,0 +1,58 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.RedisTable;
+import java.util.List;
+
+/** Makes Redis commands as the Redis port sends them to a partition. */
+public final class Commands {
+    public static final RedisTable TABLE = RedisTable.newBuilder()
+            .setMaxKeyBytes(1024)
+            .setMaxValueBytes(512 << 10)
+            .setMaxNameBytes(512 << 10)
+            .build();
+
+    private Commands() {}
+
+    /** @param arguments the command's name in lower case first; byte strings, or objects that are sent as text */
+    public static RedisCommand command(Object... arguments) {
+        var command = RedisCommand.newBuilder();
+        for (Object argument : arguments) {
+            command.addArguments(
+                    argument instanceof ByteString bytes ? bytes : ByteString.copyFromUtf8(argument.toString()));
+        }
+        return command.build();
+    }
+
+    public static RedisRequest request(RedisCommand command) {
+        return RedisRequest.newBuilder().setTable(TABLE).addCommands(command).build();
+    }
+
+    public static RedisRequest multi(List<RedisCommand> commands) {
+        return RedisRequest.newBuilder().setTable(TABLE).setTransaction(true).addAllCommands(commands).build();
+    }
+
+    public static byte[] write(RedisRequest request) {
+        return Operations.encode(Operation.newBuilder().setRedis(request), null);
+    }
+
+    public static byte[] write(Object... arguments) {
+        return write(request(command(arguments)));
+    }
+
+    public static GetOperation read(RedisCommand command) {
+        return GetOperation.newBuilder().setRedis(request(command)).build();
+    }
+
+    /** The elements of a reply as text; null for nil. */
+    public static List<String> texts(RedisReply reply) {
+        return reply.getElementsList().stream()
+                .map(element -> element.getKind() == RedisReply.Kind.NIL ? null : element.getText().toStringUtf8())
+                .toList();
+    }
+}

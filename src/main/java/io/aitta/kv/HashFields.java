@@ -2,14 +2,13 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.StoredField;
+import io.aitta.proto.v1.HashField;
 import java.util.Optional;
 import java.util.function.Predicate;
 
 /** Reads the fields of the hash at a key. The caller checks that the key holds a hash and has not expired. */
 public record HashFields(RowReader rows, ByteString key) {
-
     /** The value of a field; empty if the hash has no such field. */
     Optional<ByteString> value(ByteString name) {
         return Optional.ofNullable(rows.get(RowLayout.field(key, name))).map(this::valueIn);

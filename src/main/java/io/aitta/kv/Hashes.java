@@ -1,9 +1,9 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.HashField;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

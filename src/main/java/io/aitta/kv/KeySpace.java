@@ -6,8 +6,8 @@ import io.aitta.common.SizeLimits;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.HashField;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -21,7 +21,6 @@ import java.util.Optional;
  * <p>Every method may throw {@link MeteredRows.LimitExceeded} or {@link RowReader.Failure}. Not thread-safe.
  */
 public final class KeySpace {
-
     /**
      * A hash with more fields is deleted with a range tombstone. Each of those slows down reads until it is compacted,
      * so the fields of smaller hashes are deleted one by one.
@@ -83,10 +82,8 @@ public final class KeySpace {
 
     /** The version of a key; 0 if it is missing. */
     public long versionOf(ByteString key) {
-        return Conditions.versionOf(get(key));
+        return get(key).map(StoredValue::getVersion).orElse(0L);
     }
-
-
 
     /** The fields of a key that holds a hash. */
     public HashFields fields(ByteString key) {

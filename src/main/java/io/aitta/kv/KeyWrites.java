@@ -1,55 +1,120 @@
 package io.aitta.kv;
 
-import io.aitta.proto.record.v1.AppendOperation;
-import io.aitta.proto.record.v1.AppendOutcome;
-import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.ExpireOutcome;
-import io.aitta.proto.record.v1.HashSetOperation;
-import io.aitta.proto.record.v1.HashSetOutcome;
-import io.aitta.proto.record.v1.IncrementOperation;
-import io.aitta.proto.record.v1.IncrementOutcome;
-import io.aitta.proto.record.v1.SetOperation;
+import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.AppendRequest;
+import io.aitta.proto.v1.AppendResponse;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.DeleteRequest;
+import io.aitta.proto.v1.DeleteResponse;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ExpireRequest;
+import io.aitta.proto.v1.ExpireResponse;
+import io.aitta.proto.v1.IncrementRequest;
+import io.aitta.proto.v1.IncrementResponse;
+import io.aitta.proto.v1.PersistRequest;
+import io.aitta.proto.v1.PersistResponse;
+import io.aitta.proto.v1.PreviousValue;
+import io.aitta.proto.v1.SetFieldsRequest;
+import io.aitta.proto.v1.SetFieldsResponse;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.SetResponse;
+import java.util.Optional;
 import java.util.OptionalLong;
 
-/** Applies each kind of write to its key, alone or within a transaction. An expired key counts as missing. */
-final class KeyWrites {
-    private final KeySpace keys;
-
-    KeyWrites(KeySpace keys) {
-        this.keys = keys;
+/**
+ * The writes of one key in the gRPC API, each a function from the client's request to its response without the header.
+ * An expired key counts as missing.
+ */
+record KeyWrites(KeySpace keys, TableSettings table) {
+    SetResponse set(SetRequest request) throws Rejected {
+        var key = request.getKey();
+        var response = SetResponse.newBuilder();
+        if (request.getReturnPrevious()) {
+            previous(key).ifPresent(response::setPrevious);
+        }
+        if (request.hasCondition() && !holds(request.getCondition(), key)) {
+            return response.setVersion(keys.versionOf(key)).build();
+        }
+        long timeToLive = timeToLive(request.hasTimeToLiveMillis(), request.getTimeToLiveMillis());
+        keys.put(key, request.getValue(), keys.expiresAt(timeToLive));
+        return response.setApplied(true).setVersion(keys.version()).build();
     }
 
-    void set(SetOperation set) {
-        keys.put(set.getKey(), set.getValue(), keys.expiresAt(set.getTimeToLiveMillis()));
+    DeleteResponse delete(DeleteRequest request) throws Rejected {
+        var key = request.getKey();
+        var response = DeleteResponse.newBuilder().setExisted(keys.get(key).isPresent());
+        if (request.getReturnPrevious()) {
+            previous(key).ifPresent(response::setPrevious);
+        }
+        if (request.hasCondition() && !holds(request.getCondition(), key)) {
+            return response.setVersion(keys.versionOf(key)).build();
+        }
+        keys.delete(key);
+        return response.setApplied(true).build();
     }
 
-    AppendOutcome append(AppendOperation append) throws Rejected {
-        int length = Strings.write(
-                keys,
-                append.getKey(),
-                OptionalLong.empty(),
-                append.getValue(),
-                append.getMaxValueBytes(),
-                append.getTimeToLiveMillis());
-        return AppendOutcome.newBuilder().setVersion(keys.version()).setLength(length).build();
+    AppendResponse append(AppendRequest request) throws Rejected {
+        int length = append(request.getKey(), request.getValue());
+        return AppendResponse.newBuilder().setVersion(keys.version()).setLength(length).build();
     }
 
-    IncrementOutcome increment(IncrementOperation increment) throws Rejected {
-        long sum = Strings.increment(keys, increment.getKey(), increment.getAmount(), increment.getTimeToLiveMillis());
-        return IncrementOutcome.newBuilder().setVersion(keys.version()).setValue(sum).build();
+    int append(ByteString key, ByteString bytes) throws Rejected {
+        return Strings.write(
+                keys, key, OptionalLong.empty(), bytes, table.getMaxValueBytes(), table.getDefaultTimeToLiveMillis());
     }
 
-    ExpireOutcome expire(ExpireOperation expire) {
-        boolean existed = keys.get(expire.getKey()).isPresent();
-        keys.expire(expire.getKey(), keys.expiresAt(expire.getTimeToLiveMillis()));
-        return ExpireOutcome.newBuilder()
-                .setExisted(existed)
-                .setVersion(keys.versionOf(expire.getKey()))
-                .build();
+    IncrementResponse increment(IncrementRequest request) throws Rejected {
+        long sum = increment(request.getKey(), request.getAmount());
+        return IncrementResponse.newBuilder().setVersion(keys.version()).setValue(sum).build();
     }
 
-    HashSetOutcome setFields(HashSetOperation set) throws Rejected {
-        Hashes.set(keys, set.getKey(), set.getFieldsList(), set.getTimeToLiveMillis());
-        return HashSetOutcome.newBuilder().setVersion(keys.version()).build();
+    long increment(ByteString key, long amount) throws Rejected {
+        return Strings.increment(keys, key, amount, table.getDefaultTimeToLiveMillis());
+    }
+
+    ExpireResponse expire(ExpireRequest request) {
+        var key = request.getKey();
+        var response = ExpireResponse.newBuilder().setExisted(keys.get(key).isPresent());
+        keys.expire(key, keys.expiresAt(request.getTimeToLiveMillis()));
+        return response.setVersion(keys.versionOf(key)).build();
+    }
+
+    PersistResponse persist(PersistRequest request) {
+        var key = request.getKey();
+        var response = PersistResponse.newBuilder().setExisted(keys.get(key).isPresent());
+        keys.expire(key, 0);
+        return response.setVersion(keys.versionOf(key)).build();
+    }
+
+    SetFieldsResponse setFields(SetFieldsRequest request) throws Rejected {
+        long timeToLive = timeToLive(request.hasTimeToLiveMillis(), request.getTimeToLiveMillis());
+        Hashes.set(keys, request.getKey(), request.getFieldsList(), timeToLive);
+        return SetFieldsResponse.newBuilder().setVersion(keys.version()).build();
+    }
+
+    /** The time to live that a request names, or else the table's. */
+    long timeToLive(boolean isNamed, long namedMillis) {
+        return isNamed ? namedMillis : table.getDefaultTimeToLiveMillis();
+    }
+
+    /** A missing key has version 0 and equals no value. Comparing a hash with a value is rejected. */
+    boolean holds(Condition condition, ByteString key) throws Rejected {
+        return switch (condition.getKindCase()) {
+            case EXISTS -> keys.get(key).isPresent() == condition.getExists();
+            case VERSION -> keys.versionOf(key) == condition.getVersion();
+            case VALUE -> Strings.get(keys, key).equals(Optional.of(condition.getValue()));
+            case KIND_NOT_SET -> throw new Rejected(ErrorReason.MALFORMED_OPERATION, "a condition has no kind");
+        };
+    }
+
+    /** The value of a key as a client gets it; empty if the key is missing. A hash is rejected. */
+    Optional<PreviousValue> previous(ByteString key) throws Rejected {
+        return Strings.get(keys, key).map(value -> {
+            var stored = keys.get(key).orElseThrow();
+            var previous = PreviousValue.newBuilder().setValue(value).setVersion(stored.getVersion());
+            Value.remainingMillis(stored.getExpiresAtMillis(), keys.nowMillis()).ifPresent(previous::setRemainingMillis);
+            return previous.build();
+        });
     }
 }

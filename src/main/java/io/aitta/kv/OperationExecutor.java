@@ -1,83 +1,43 @@
 package io.aitta.kv;
 
 import io.aitta.kv.redis.DataCommands;
-import io.aitta.proto.record.v1.DeleteOperation;
-import io.aitta.proto.record.v1.DeleteOutcome;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.SetOutcome;
 
-/** Applies one operation. */
+/** Passes an operation to its function. */
 final class OperationExecutor {
     private final KeySpace keys;
-    private final KeyWrites writes;
 
     OperationExecutor(KeySpace keys) {
         this.keys = keys;
-        writes = new KeyWrites(keys);
     }
 
     /** Runs an operation. If the outcome is a rejection, only a transaction may have written: roll it back. */
     Outcome apply(Operation operation) {
         var outcome = Outcome.newBuilder();
+        var writes = new KeyWrites(keys, operation.getTable());
         try {
-
             switch (operation.getKindCase()) {
-                case SET -> outcome.setSet(set(operation.getSet()));
-                case DELETE -> outcome.setDelete(delete(operation.getDelete()));
-                case TRANSACTION ->
-                    outcome.setTransaction(
-                            new TransactionExecutor(keys, writes).run(operation.getTransaction()));
+                case SET -> outcome.setSet(writes.set(operation.getSet()));
+                case DELETE -> outcome.setDelete(writes.delete(operation.getDelete()));
                 case APPEND -> outcome.setAppend(writes.append(operation.getAppend()));
                 case INCREMENT -> outcome.setIncrement(writes.increment(operation.getIncrement()));
                 case EXPIRE -> outcome.setExpire(writes.expire(operation.getExpire()));
+                case PERSIST -> outcome.setPersist(writes.persist(operation.getPersist()));
+                case SET_FIELDS -> outcome.setSetFields(writes.setFields(operation.getSetFields()));
+                case TRANSACTION -> outcome.setTransaction(new TransactionExecutor(writes).run(operation.getTransaction()));
+                case REDIS -> outcome.setRedis(DataCommands.run(operation.getRedis(), keys));
                 case DELETE_RANGE -> outcome.setDeleteRange(deleteRange(operation.getDeleteRange()));
                 case REMOVE_EXPIRED -> outcome.setRemoveExpired(removeExpired(operation.getRemoveExpired()));
-                case HASH_SET -> outcome.setHashSet(writes.setFields(operation.getHashSet()));
-                case REDIS -> outcome.setRedis(DataCommands.run(operation.getRedis(), keys));
                 case MARKER -> outcome.setMarker(true);
                 case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
             }
         } catch (Rejected rejected) {
             return rejected.outcome();
-        }
-        return outcome.build();
-    }
-
-    private SetOutcome set(SetOperation set) throws Rejected {
-        var outcome = SetOutcome.newBuilder();
-        if (set.hasCondition() || set.getReturnPrevious()) {
-            var current = keys.get(set.getKey());
-            if (set.getReturnPrevious()) {
-                Strings.valueOf(current);
-                current.ifPresent(outcome::setPrevious);
-            }
-            if (set.hasCondition() && !Conditions.holds(set.getCondition(), current)) {
-                return outcome.setNotApplied(true)
-                        .setVersion(Conditions.versionOf(current))
-                        .build();
-            }
-        }
-        writes.set(set);
-        return outcome.setVersion(keys.version()).build();
-    }
-
-    private DeleteOutcome delete(DeleteOperation delete) throws Rejected {
-        var current = keys.get(delete.getKey());
-        var outcome = DeleteOutcome.newBuilder().setExisted(current.isPresent());
-        if (delete.getReturnPrevious()) {
-            Strings.valueOf(current);
-            current.ifPresent(outcome::setPrevious);
-        }
-        if (!delete.hasCondition() || Conditions.holds(delete.getCondition(), current)) {
-            keys.delete(delete.getKey());
-        } else {
-            outcome.setNotApplied(true).setVersion(Conditions.versionOf(current));
         }
         return outcome.build();
     }
@@ -106,6 +66,4 @@ final class OperationExecutor {
                 .setLookedAt(lookedAt)
                 .build();
     }
-
-
 }

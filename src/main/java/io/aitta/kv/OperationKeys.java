@@ -3,8 +3,8 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
@@ -12,15 +12,16 @@ import java.util.zip.CRC32C;
 final class OperationKeys {
     private OperationKeys() {}
 
-    /** Empty if the write has no kind. */
-    static ByteString keyOf(TransactionWrite write) {
-        return switch (write.getKindCase()) {
-            case SET -> write.getSet().getKey();
-            case DELETE -> write.getDelete().getKey();
-            case APPEND -> write.getAppend().getKey();
-            case INCREMENT -> write.getIncrement().getKey();
-            case EXPIRE -> write.getExpire().getKey();
-            case GET -> write.getGet().getKey();
+    /** Empty if the operation has no kind. */
+    static ByteString keyOf(TransactionOperation operation) {
+        return switch (operation.getKindCase()) {
+            case SET -> operation.getSet().getKey();
+            case DELETE -> operation.getDelete().getKey();
+            case APPEND -> operation.getAppend().getKey();
+            case INCREMENT -> operation.getIncrement().getKey();
+            case EXPIRE -> operation.getExpire().getKey();
+            case PERSIST -> operation.getPersist().getKey();
+            case GET -> operation.getGet().getKey();
             case KIND_NOT_SET -> ByteString.EMPTY;
         };
     }
@@ -33,7 +34,8 @@ final class OperationKeys {
             case APPEND -> operation.getAppend().getKey();
             case INCREMENT -> operation.getIncrement().getKey();
             case EXPIRE -> operation.getExpire().getKey();
-            case HASH_SET -> operation.getHashSet().getKey();
+            case PERSIST -> operation.getPersist().getKey();
+            case SET_FIELDS -> operation.getSetFields().getKey();
             case TRANSACTION, REDIS, DELETE_RANGE, REMOVE_EXPIRED, MARKER, KIND_NOT_SET -> ByteString.EMPTY;
         };
     }
@@ -62,7 +64,7 @@ final class OperationKeys {
 
     private static void forEach(Operation operation, Consumer<ByteString> action) {
         switch (operation.getKindCase()) {
-            case SET, DELETE, APPEND, INCREMENT, EXPIRE, HASH_SET -> action.accept(keyOf(operation));
+            case SET, DELETE, APPEND, INCREMENT, EXPIRE, PERSIST, SET_FIELDS -> action.accept(keyOf(operation));
             // The name and the first argument, which is the key of most commands.
             case REDIS -> {
                 for (var command : operation.getRedis().getCommandsList()) {
@@ -76,11 +78,10 @@ final class OperationKeys {
         }
     }
 
-    private static void forEach(TransactionOperation transaction, Consumer<ByteString> action) {
+    private static void forEach(TransactionRequest transaction, Consumer<ByteString> action) {
         transaction.getComparesList().forEach(compare -> action.accept(compare.getKey()));
-        transaction.getThenWritesList().forEach(write -> action.accept(keyOf(write)));
-        transaction.getElseWritesList().forEach(write -> action.accept(keyOf(write)));
-        
+        transaction.getThenOperationsList().forEach(write -> action.accept(keyOf(write)));
+        transaction.getElseOperationsList().forEach(write -> action.accept(keyOf(write)));
     }
 
     private static void add(CRC32C crc, DeleteRangeOperation range) {

@@ -3,13 +3,11 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.redis.DataCommands;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.Optional;
 
 /** Checks whether bytes are an operation that can be applied: they decode, and no required field is missing. */
@@ -31,49 +29,33 @@ final class OperationValidator {
     private static boolean isComplete(Operation operation) {
         boolean hasKey = !OperationKeys.keyOf(operation).isEmpty();
         return switch (operation.getKindCase()) {
-            case SET -> {
-                var set = operation.getSet();
-                yield hasKey && (!set.hasCondition() || isComplete(set.getCondition()));
-            }
-            case DELETE -> {
-                var delete = operation.getDelete();
-                yield hasKey && (!delete.hasCondition() || isComplete(delete.getCondition()));
-            }
             case TRANSACTION -> isComplete(operation.getTransaction());
-            case APPEND, INCREMENT, EXPIRE -> hasKey;
+            case SET, DELETE, APPEND, INCREMENT, EXPIRE, PERSIST -> hasKey;
             // A range without limits has all keys.
             case DELETE_RANGE -> true;
             case REMOVE_EXPIRED -> isComplete(operation.getRemoveExpired());
             case REDIS -> DataCommands.isComplete(operation.getRedis());
-            case HASH_SET ->
+            case SET_FIELDS ->
                 hasKey
-                        && operation.getHashSet().getFieldsCount() > 0
-                        && operation.getHashSet().getFieldsList().stream().allMatch(HashField::hasValue);
-            
+                        && operation.getSetFields().getFieldsCount() > 0
+                        && operation.getSetFields().getFieldsList().stream().allMatch(HashField::hasValue);
             case MARKER -> !operation.getMarker().isEmpty();
             case KIND_NOT_SET -> false;
         };
-    }
-
-    private static boolean isComplete(Condition condition) {
-        return condition.getKindCase() != Condition.KindCase.KIND_NOT_SET;
     }
 
     private static boolean isComplete(RemoveExpiredOperation removeExpired) {
         return removeExpired.getLimit() >= 1 && removeExpired.getLimit() <= MAX_LOOKED_AT;
     }
 
-    private static boolean isComplete(TransactionOperation transaction) {
+    private static boolean isComplete(TransactionRequest transaction) {
         return transaction.getComparesList().stream()
-                        .allMatch(compare -> !compare.getKey().isEmpty()
-                                && compare.getExpectedCase() != Compare.ExpectedCase.EXPECTED_NOT_SET)
-                && transaction.getThenWritesList().stream().allMatch(OperationValidator::isComplete)
-                && transaction.getElseWritesList().stream().allMatch(OperationValidator::isComplete);
+                        .noneMatch(compare -> compare.getKey().isEmpty())
+                && transaction.getThenOperationsList().stream().allMatch(OperationValidator::isComplete)
+                && transaction.getElseOperationsList().stream().allMatch(OperationValidator::isComplete);
     }
 
-
-
-    private static boolean isComplete(TransactionWrite write) {
+    private static boolean isComplete(TransactionOperation write) {
         return !OperationKeys.keyOf(write).isEmpty();
     }
 }

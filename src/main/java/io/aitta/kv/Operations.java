@@ -5,17 +5,14 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
 import io.aitta.kv.redis.DataCommands;
-import io.aitta.proto.record.v1.AppendOperation;
-import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
-import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.DeleteRequest;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -37,24 +34,9 @@ public final class Operations {
 
     /** @param timeToLiveMillis counts from the timestamp of the operation's batch; 0: the value never expires */
     public static byte[] set(ByteString key, ByteString value, long timeToLiveMillis, SessionStamp session) {
-        return set(key, value, timeToLiveMillis, null, false, session);
-    }
-
-    /** @param condition null: no condition; otherwise it must have a kind */
-    public static byte[] set(
-            ByteString key,
-            ByteString value,
-            long timeToLiveMillis,
-            Condition condition,
-            boolean returnPrevious,
-            SessionStamp session) {
-        var set = SetOperation.newBuilder()
-                .setKey(key)
-                .setValue(value)
-                .setTimeToLiveMillis(timeToLiveMillis)
-                .setReturnPrevious(returnPrevious);
-        if (condition != null) {
-            set.setCondition(condition);
+        var set = SetRequest.newBuilder().setKey(key).setValue(value);
+        if (timeToLiveMillis != 0) {
+            set.setTimeToLiveMillis(timeToLiveMillis);
         }
         return encode(Operation.newBuilder().setSet(set), session);
     }
@@ -65,45 +47,11 @@ public final class Operations {
 
     /** @param condition null: no condition; otherwise it must have a kind */
     public static byte[] delete(ByteString key, Condition condition, boolean returnPrevious, SessionStamp session) {
-        var delete = DeleteOperation.newBuilder().setKey(key).setReturnPrevious(returnPrevious);
+        var delete = DeleteRequest.newBuilder().setKey(key).setReturnPrevious(returnPrevious);
         if (condition != null) {
             delete.setCondition(condition);
         }
         return encode(Operation.newBuilder().setDelete(delete), session);
-    }
-
-    /**
-     * Appends to a value.
-     *
-     * @param timeToLiveMillis for a new key; an existing one keeps its expiry time
-     * @param maxValueBytes maximum size of the resulting value; if it would be larger, the operation is rejected
-     */
-    public static byte[] append(
-            ByteString key, ByteString value, long timeToLiveMillis, long maxValueBytes, SessionStamp session) {
-        var append = AppendOperation.newBuilder()
-                .setKey(key)
-                .setValue(value)
-                .setTimeToLiveMillis(timeToLiveMillis)
-                .setMaxValueBytes(maxValueBytes);
-        return encode(Operation.newBuilder().setAppend(append), session);
-    }
-
-    /**
-     * Adds to a number.
-     *
-     * @param amount may be negative, or 0
-     * @param timeToLiveMillis for a new key; an existing one keeps its expiry time
-     */
-    public static byte[] increment(ByteString key, long amount, long timeToLiveMillis, SessionStamp session) {
-        var increment =
-                IncrementOperation.newBuilder().setKey(key).setAmount(amount).setTimeToLiveMillis(timeToLiveMillis);
-        return encode(Operation.newBuilder().setIncrement(increment), session);
-    }
-
-    /** Changes the time to live of a key; 0: the key never expires. */
-    public static byte[] expire(ByteString key, long timeToLiveMillis, SessionStamp session) {
-        var expire = ExpireOperation.newBuilder().setKey(key).setTimeToLiveMillis(timeToLiveMillis);
-        return encode(Operation.newBuilder().setExpire(expire), session);
     }
 
     /** Removes all keys of a span. */
@@ -143,7 +91,7 @@ public final class Operations {
      * Makes comparisons, and then does one of two lists of writes, all of them or none. All keys must belong to one
      * partition.
      */
-    public static byte[] transaction(TransactionOperation transaction, SessionStamp session) {
+    public static byte[] transaction(TransactionRequest transaction, SessionStamp session) {
         return encode(Operation.newBuilder().setTransaction(transaction), session);
     }
 
@@ -167,7 +115,7 @@ public final class Operations {
             case Operation.SET_FIELD_NUMBER,
                     Operation.APPEND_FIELD_NUMBER,
                     Operation.INCREMENT_FIELD_NUMBER,
-                    Operation.HASH_SET_FIELD_NUMBER -> true;
+                    Operation.SET_FIELDS_FIELD_NUMBER -> true;
             case Operation.TRANSACTION_FIELD_NUMBER, Operation.REDIS_FIELD_NUMBER ->
                 OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
                         .filter(operation -> adds(operation.getTransaction()) || DataCommands.adds(operation.getRedis()))
@@ -176,10 +124,8 @@ public final class Operations {
         };
     }
 
-
-
-    private static boolean adds(TransactionOperation transaction) {
-        return Stream.of(transaction.getThenWritesList(), transaction.getElseWritesList())
+    private static boolean adds(TransactionRequest transaction) {
+        return Stream.of(transaction.getThenOperationsList(), transaction.getElseOperationsList())
                 .flatMap(List::stream)
                 .anyMatch(write -> write.hasSet() || write.hasAppend() || write.hasIncrement());
     }

@@ -4,10 +4,10 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.SessionUpdate;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.HashField;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 
@@ -27,7 +27,6 @@ import java.util.Arrays;
  * <p>{@link #rowsOf} is all that a replica does to apply a log entry. It reads nothing and cannot fail.
  */
 public final class RowLayout {
-
     public static final byte SESSION = 1;
     public static final byte FIELD = 2;
     public static final byte VALUE = 3;
@@ -47,7 +46,6 @@ public final class RowLayout {
 
     /** An entry of the expiry index: the key was written with this expiry time. It may have another one by now. */
     public record ExpiryEntry(long expiresAtMillis, ByteString key) {
-
         /** @throws IndexOutOfBoundsException if the row key is too short */
         public static ExpiryEntry of(byte[] rowKey) {
             int keyAt = 1 + Long.BYTES;

@@ -15,10 +15,7 @@ public final class Strings {
 
     /** The value of a key; empty if the key is missing. */
     public static Optional<ByteString> get(KeySpace keys, ByteString key) throws Rejected {
-        return valueOf(keys.get(key));
-    }
-
-    static Optional<ByteString> valueOf(Optional<StoredValue> current) throws Rejected {
+        var current = keys.get(key);
         if (current.isPresent() && current.get().getFields() > 0) {
             throw new Rejected(ErrorReason.WRONG_TYPE, "the key holds a hash, and this needs a value");
         }

@@ -1,85 +1,68 @@
 package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionOutcome;
-import io.aitta.proto.record.v1.TransactionWrite;
-import io.aitta.proto.record.v1.WriteResult;
-import java.util.List;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
+import io.aitta.proto.v1.TransactionResult;
 
 /**
- * Runs a transaction: first its comparisons, then its writes. Each write sees the earlier ones, and all have the same
- * version. If one of the writes is rejected, the whole transaction is undone.
+ * Runs a transaction of the gRPC API: first its comparisons, then its operations. Each sees the earlier ones, and all
+ * have the same version. If one of them is rejected, the whole transaction is.
  */
 final class TransactionExecutor {
-
     private final KeySpace keys;
     private final KeyWrites writes;
-    
-    private final TransactionOutcome.Builder outcome = TransactionOutcome.newBuilder();
-    private long resultBytes;
 
-    TransactionExecutor(KeySpace keys, KeyWrites writes) {
-        this.keys = keys;
+    TransactionExecutor(KeyWrites writes) {
+        this.keys = writes.keys();
         this.writes = writes;
-        
     }
 
-    TransactionOutcome run(TransactionOperation transaction) throws Rejected {
+    TransactionResponse run(TransactionRequest request) throws Rejected {
         boolean succeeded = true;
-        for (var compare : transaction.getComparesList()) {
-            succeeded &= Conditions.holds(compare, keys.get(compare.getKey()));
+        for (var compare : request.getComparesList()) {
+            succeeded &= writes.holds(compare.getCondition(), compare.getKey());
         }
-        outcome.setSucceeded(succeeded);
-        if (succeeded) {
-            write(transaction.getThenWritesList(), "then");
-            
-        } else {
-            write(transaction.getElseWritesList(), "else");
-        }
-        if (keys.hasWritten()) {
-            outcome.setVersion(keys.version());
-        }
-        return outcome.build();
-    }
-
-    private void write(List<TransactionWrite> chosen, String which) throws Rejected {
-        for (int i = 0; i < chosen.size(); i++) {
+        var response = TransactionResponse.newBuilder().setSucceeded(succeeded);
+        long resultBytes = 0;
+        for (var operation : succeeded ? request.getThenOperationsList() : request.getElseOperationsList()) {
             try {
-                var result = write(chosen.get(i));
-                outcome.addResults(result);
-                requireCapacity(result.getSerializedSize());
+                var result = run(operation);
+                resultBytes += result.getSerializedSize();
+                if (resultBytes > SizeLimits.OUTCOME) {
+                    throw Rejected.resultsTooLarge();
+                }
+                response.addResults(result);
             } catch (Rejected rejected) {
-                throw rejected.in("operation " + i + " of the " + which + " operations");
+                throw rejected.in("operation " + response.getResultsCount() + " of the " + (succeeded ? "then" : "else")
+                        + " operations");
             }
         }
+        return response.setVersion(keys.hasWritten() ? keys.version() : 0).build();
     }
 
-
-
-    private void requireCapacity(int moreResultBytes) throws Rejected {
-        resultBytes += moreResultBytes;
-        if (resultBytes > SizeLimits.OUTCOME) {
-            throw Rejected.resultsTooLarge();
-        }
-    }
-
-    private WriteResult write(TransactionWrite write) throws Rejected {
-        var key = OperationKeys.keyOf(write);
-        var before = keys.get(key);
-        var result = WriteResult.newBuilder().setExisted(before.isPresent());
-        switch (write.getKindCase()) {
-            case SET -> writes.set(write.getSet());
+    private TransactionResult run(TransactionOperation operation) throws Rejected {
+        var key = OperationKeys.keyOf(operation);
+        var result = TransactionResult.newBuilder().setExisted(keys.get(key).isPresent());
+        switch (operation.getKindCase()) {
+            case GET -> writes.previous(key).ifPresent(found -> {
+                result.setValue(found.getValue());
+                if (found.hasRemainingMillis()) {
+                    result.setRemainingMillis(found.getRemainingMillis());
+                }
+            });
+            case SET -> {
+                var set = operation.getSet();
+                long timeToLive = writes.timeToLive(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
+                keys.put(key, set.getValue(), keys.expiresAt(timeToLive));
+            }
             case DELETE -> keys.delete(key);
-            case APPEND -> result.setLength(writes.append(write.getAppend()).getLength());
-            case INCREMENT ->
-                result.setNumber(writes.increment(write.getIncrement()).getValue());
-            case EXPIRE -> writes.expire(write.getExpire());
-            case GET -> {
-                Strings.valueOf(before);
-                before.ifPresent(result::setValue);
-            }
-            case KIND_NOT_SET -> throw new AssertionError("a write without a kind is rejected earlier");
+            case APPEND -> result.setLength(writes.append(key, operation.getAppend().getValue()));
+            case INCREMENT -> result.setNumber(writes.increment(key, operation.getIncrement().getAmount()));
+            case EXPIRE -> keys.expire(key, keys.expiresAt(operation.getExpire().getTimeToLiveMillis()));
+            case PERSIST -> keys.expire(key, 0);
+            case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");
         }
         return result.setVersion(keys.versionOf(key)).build();
     }

@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import io.aitta.proto.record.v1.StoredValue;
+import java.util.OptionalLong;
 
 /**
  * The value of a key, or the fact that the key holds a hash. The fields of a hash are read separately.
@@ -18,6 +19,20 @@ public record Value(byte[] bytes, long version, long expiresAtMillis, long field
     public static Value of(StoredValue stored) {
         return new Value(
                 stored.getValue().toByteArray(), stored.getVersion(), stored.getExpiresAtMillis(), stored.getFields());
+    }
+
+    /**
+     * The remaining time to live that a client gets for a value.
+     *
+     * @param expiresAtMillis 0 or {@link Long#MAX_VALUE}: never
+     * @return at least 1, even if the time is over by now, because the value was there when it was read; empty: it
+     *     never expires
+     */
+    public static OptionalLong remainingMillis(long expiresAtMillis, long nowMillis) {
+        if (expiresAtMillis == 0 || expiresAtMillis == Long.MAX_VALUE) {
+            return OptionalLong.empty();
+        }
+        return OptionalLong.of(Math.max(1, expiresAtMillis - nowMillis));
     }
 
     public boolean isHash() {

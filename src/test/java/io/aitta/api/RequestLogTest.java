@@ -17,12 +17,12 @@ import io.aitta.node.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.SetOutcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineCall;
 import io.aitta.proto.v1.PipelineRequest;
 import io.aitta.proto.v1.PipelineResponse;
+import io.aitta.proto.v1.SetResponse;
 import io.grpc.Metadata;
 import io.grpc.Status.Code;
 import io.grpc.stub.MetadataUtils;
@@ -210,7 +210,7 @@ class RequestLogTest {
     void a_slow_write_is_recorded_with_its_key_and_stage_durations() {
         var stages = new WriteStages(1, 2, 3, 4);
         var done = Outcome.newBuilder()
-                .setSet(SetOutcome.newBuilder().setVersion(5))
+                .setSet(SetResponse.newBuilder().setVersion(5))
                 .build();
         open.partitions.onWrite = (partition, operation) -> {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(120));

@@ -6,12 +6,12 @@ import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
-import io.aitta.proto.record.v1.RedisTable;
+import io.aitta.proto.record.v1.TableSettings;
 import java.util.List;
 
 /** Makes Redis commands as the Redis port sends them to a partition. */
 public final class Commands {
-    public static final RedisTable TABLE = RedisTable.newBuilder()
+    public static final TableSettings TABLE = TableSettings.newBuilder()
             .setMaxKeyBytes(1024)
             .setMaxValueBytes(512 << 10)
             .setMaxNameBytes(512 << 10)

@@ -15,7 +15,6 @@ import org.junit.jupiter.api.Test;
 
 /** What does not fit into a log entry waits for the next one; only what could never fit is rejected. */
 class EntryLimitsTest {
-
     private static final ByteString LARGE = ByteString.copyFrom(new byte[512 << 10]);
     private static final ByteString HASH = ByteString.copyFromUtf8("h");
 
@@ -28,7 +27,7 @@ class EntryLimitsTest {
     void smallAppendsToALargeValueAreSpreadOverEntriesAndNoneIsRejected() {
         state.apply(1, Operations.set(key(0), LARGE.substring(0, 100_000), null));
 
-        var outcomes = state.apply(2, Collections.nCopies(100, Operations.append(key(0), HASH, 0, LARGE.size(), null)));
+        var outcomes = state.apply(2, Collections.nCopies(100, TestOperations.append(key(0), HASH, 0, LARGE.size(), null)));
 
         assertThat(outcomes.stream().map(outcome -> outcome.getAppend().getLength()))
                 .containsExactlyElementsOf(IntStream.rangeClosed(100_001, 100_100)
@@ -81,12 +80,11 @@ class EntryLimitsTest {
         var longKey = ByteString.copyFrom(new byte[1024]);
         var set = Operation.newBuilder();
         for (int i = 0; i < 10_000; i++) {
-            set.getHashSetBuilder().addFieldsBuilder().setName(key(i)).setValue(ByteString.EMPTY);
+            set.getSetFieldsBuilder().addFieldsBuilder().setName(key(i)).setValue(ByteString.EMPTY);
         }
-        set.getHashSetBuilder().setKey(longKey);
+        set.getSetFieldsBuilder().setKey(longKey);
         var ofLongKey = Operations.encode(set, null);
-        set.getHashSetBuilder().setKey(HASH);
-        
+        set.getSetFieldsBuilder().setKey(HASH);
 
         var outcomes = state.apply(
                 1, ofLongKey, Operations.encode(set, null), Commands.write("copy", HASH, longKey));
@@ -100,7 +98,6 @@ class EntryLimitsTest {
     @Test
     void aHashOfLargeFieldsIsNeitherCopiedNorReadToItsEndButCanBeDeleted() {
         storeLargeFields(100);
-        
         state.readBytes = 0;
 
         var outcomes = state.apply(2, Commands.write("copy", HASH, key(0)), Operations.delete(HASH, null));
@@ -156,7 +153,7 @@ class EntryLimitsTest {
     private void storeLargeFields(int count) {
         for (int i = 0; i < count; i++) {
             var set = Operation.newBuilder();
-            set.getHashSetBuilder()
+            set.getSetFieldsBuilder()
                     .setKey(HASH)
                     .addFieldsBuilder()
                     .setName(key(i))

@@ -5,18 +5,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
-import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionOutcome;
-import io.aitta.proto.record.v1.TransactionWrite;
-import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
+import io.aitta.proto.v1.TransactionResult;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -55,12 +53,12 @@ class EvaluatorTest {
     void theChangesOfAnEntryFitIntoAMessageHoweverManyTheyAre() {
         state.revision = 1L << 40;
         state.apply(1, setFor("a", "x".repeat(157), Long.MAX_VALUE), setFor("b", "x".repeat(98), Long.MAX_VALUE));
-        var append = TransactionWrite.newBuilder()
-                .setAppend(AppendOperation.newBuilder().setKey(bytes("b")).setMaxValueBytes(98))
+        var append = TransactionOperation.newBuilder()
+                .setAppend(TransactionOperation.Append.newBuilder().setKey(bytes("b")))
                 .build();
         for (int writes : new int[] {7_000, 10_000}) {
             var operations = new ArrayList<>(
-                    Collections.nCopies(4_095, Operations.append(bytes("a"), ByteString.EMPTY, 0, 157, null)));
+                    Collections.nCopies(4_095, TestOperations.append(bytes("a"), ByteString.EMPTY, 0, 157, null)));
             operations.add(transaction(List.of(), Collections.nCopies(writes, append), List.of()));
             state.apply(2, operations);
             assertThat(state.changes).hasSizeGreaterThan(3_000);
@@ -83,7 +81,7 @@ class EvaluatorTest {
 
     @Test
     void operationsSeeUncommittedEntriesAndANewPrimaryDoesNot() {
-        var increment = List.of(Operations.increment(bytes("n"), 1, 0, null));
+        var increment = List.of(TestOperations.increment(bytes("n"), 1, 0, null));
         state.evaluate(1, increment);
         state.evaluate(1, increment);
         state.commit(1);
@@ -161,12 +159,12 @@ class EvaluatorTest {
                 .get(0)
                 .getTransaction();
         assertThat(outcome)
-                .isEqualTo(TransactionOutcome.newBuilder()
+                .isEqualTo(TransactionResponse.newBuilder()
                         .setSucceeded(true)
                         .setVersion(2)
-                        .addResults(WriteResult.newBuilder().setVersion(2))
-                        .addResults(WriteResult.newBuilder().setVersion(2))
-                        .addResults(WriteResult.newBuilder().setExisted(true))
+                        .addResults(TransactionResult.newBuilder().setVersion(2))
+                        .addResults(TransactionResult.newBuilder().setVersion(2))
+                        .addResults(TransactionResult.newBuilder().setExisted(true))
                         .build());
         assertThat(state.read("a")).isEmpty();
         assertThat(state.values().get(bytes("b")).getVersion()).isEqualTo(2);
@@ -192,7 +190,7 @@ class EvaluatorTest {
     void aTransactionThatWritesNothingLeavesTheRevision() {
         var outcome = state.apply(1, transaction(List.of(exists("a", true)), List.of(put("a", "1")), List.of()))
                 .get(0);
-        assertThat(outcome.getTransaction()).isEqualTo(TransactionOutcome.getDefaultInstance());
+        assertThat(outcome.getTransaction()).isEqualTo(TransactionResponse.getDefaultInstance());
         assertThat(state.revision).isZero();
     }
 
@@ -209,7 +207,7 @@ class EvaluatorTest {
         var withoutKind = new byte[0];
         var withoutKey = set("", "1");
         var halfTransaction =
-                transaction(List.of(), List.of(put("b", "1"), TransactionWrite.getDefaultInstance()), List.of());
+                transaction(List.of(), List.of(put("b", "1"), TransactionOperation.getDefaultInstance()), List.of());
         var withoutExpectation = transaction(
                 List.of(Compare.newBuilder().setKey(bytes("a")).build()), List.of(put("b", "1")), List.of());
         var outcomes = state.apply(
@@ -308,37 +306,37 @@ class EvaluatorTest {
     }
 
     private static byte[] transaction(
-            List<Compare> compares, List<TransactionWrite> thenWrites, List<TransactionWrite> elseWrites) {
-        return Operations.transaction(
-                TransactionOperation.newBuilder()
+            List<Compare> compares, List<TransactionOperation> thenWrites, List<TransactionOperation> elseWrites) {
+        return TestOperations.transaction(
+                98,
+                TransactionRequest.newBuilder()
                         .addAllCompares(compares)
-                        .addAllThenWrites(thenWrites)
-                        .addAllElseWrites(elseWrites)
-                        .build(),
-                null);
+                        .addAllThenOperations(thenWrites)
+                        .addAllElseOperations(elseWrites)
+                        .build());
     }
 
     private static Compare exists(String key, boolean exists) {
-        return Compare.newBuilder().setKey(bytes(key)).setExists(exists).build();
+        return Compare.newBuilder().setKey(bytes(key)).setCondition(Condition.newBuilder().setExists(exists)).build();
     }
 
     private static Compare version(String key, long version) {
-        return Compare.newBuilder().setKey(bytes(key)).setVersion(version).build();
+        return Compare.newBuilder().setKey(bytes(key)).setCondition(Condition.newBuilder().setVersion(version)).build();
     }
 
     private static Compare value(String key, String value) {
-        return Compare.newBuilder().setKey(bytes(key)).setValue(bytes(value)).build();
+        return Compare.newBuilder().setKey(bytes(key)).setCondition(Condition.newBuilder().setValue(bytes(value))).build();
     }
 
-    private static TransactionWrite put(String key, String value) {
-        return TransactionWrite.newBuilder()
-                .setSet(SetOperation.newBuilder().setKey(bytes(key)).setValue(bytes(value)))
+    private static TransactionOperation put(String key, String value) {
+        return TransactionOperation.newBuilder()
+                .setSet(TransactionOperation.Set.newBuilder().setKey(bytes(key)).setValue(bytes(value)))
                 .build();
     }
 
-    private static TransactionWrite remove(String key) {
-        return TransactionWrite.newBuilder()
-                .setDelete(DeleteOperation.newBuilder().setKey(bytes(key)))
+    private static TransactionOperation remove(String key) {
+        return TransactionOperation.newBuilder()
+                .setDelete(TransactionOperation.Delete.newBuilder().setKey(bytes(key)))
                 .build();
     }
 }

@@ -4,10 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.PreviousValue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,11 +26,12 @@ class KeyWritesTest {
     @Test
     void aSetWhoseConditionDoesNotHoldWritesNothingAndTellsWhatIsThere() {
         apply(1, Operations.set(bytes("k"), bytes("1"), null));
-        var outcome = apply(2, Operations.set(bytes("k"), bytes("2"), 0, ABSENT, true, null))
+        var outcome = apply(2, TestOperations.set(bytes("k"), bytes("2"), 0, ABSENT, true, null))
                 .getSet();
-        assertThat(outcome.getNotApplied()).isTrue();
+        assertThat(outcome.getApplied()).isFalse();
         assertThat(outcome.getVersion()).isEqualTo(1);
-        assertThat(outcome.getPrevious()).isEqualTo(stored("1", 1, 0));
+        assertThat(outcome.getPrevious())
+                .isEqualTo(PreviousValue.newBuilder().setValue(bytes("1")).setVersion(1).build());
         assertThat(state.read("k")).contains("1");
         assertThat(state.revision).isEqualTo(1);
         assertThat(state.changes).isEmpty();
@@ -37,25 +39,25 @@ class KeyWritesTest {
 
     @Test
     void aSetForAVersionIsDoneOnce() {
-        var first = Operations.set(bytes("k"), bytes("1"), 0, version(0), false, null);
+        var first = TestOperations.set(bytes("k"), bytes("1"), 0, version(0), false, null);
         assertThat(apply(1, first).getSet().getVersion()).isEqualTo(1);
-        assertThat(apply(2, first).getSet().getNotApplied()).isTrue();
-        var next = Operations.set(bytes("k"), bytes("2"), 0, version(1), true, null);
+        assertThat(apply(2, first).getSet().getApplied()).isFalse();
+        var next = TestOperations.set(bytes("k"), bytes("2"), 0, version(1), true, null);
         var outcome = apply(3, next).getSet();
         assertThat(outcome.getVersion()).isEqualTo(2);
         assertThat(outcome.getPrevious().getValue()).isEqualTo(bytes("1"));
-        assertThat(apply(4, next).getSet().getNotApplied()).isTrue();
+        assertThat(apply(4, next).getSet().getApplied()).isFalse();
     }
 
     @Test
     void aConditionTreatsAnExpiredKeyAsMissing() {
         apply(1000, Operations.set(bytes("k"), bytes("1"), 10, null));
-        var onlyIfPresent = Operations.set(bytes("k"), bytes("2"), 0, PRESENT, true, null);
+        var onlyIfPresent = TestOperations.set(bytes("k"), bytes("2"), 0, PRESENT, true, null);
         var outcome = apply(1010, onlyIfPresent).getSet();
-        assertThat(outcome.getNotApplied()).isTrue();
+        assertThat(outcome.getApplied()).isFalse();
         assertThat(outcome.getVersion()).isZero();
         assertThat(outcome.hasPrevious()).isFalse();
-        assertThat(apply(1010, Operations.set(bytes("k"), bytes("2"), 0, ABSENT, false, null))
+        assertThat(apply(1010, TestOperations.set(bytes("k"), bytes("2"), 0, ABSENT, false, null))
                         .getSet()
                         .getVersion())
                 .isEqualTo(2);
@@ -66,13 +68,14 @@ class KeyWritesTest {
         apply(1, Operations.set(bytes("k"), bytes("1"), null));
         var wrong = Condition.newBuilder().setValue(bytes("2")).build();
         var kept = apply(2, Operations.delete(bytes("k"), wrong, true, null)).getDelete();
-        assertThat(kept.getNotApplied()).isTrue();
+        assertThat(kept.getApplied()).isFalse();
         assertThat(kept.getExisted()).isTrue();
         assertThat(kept.getVersion()).isEqualTo(1);
-        assertThat(kept.getPrevious()).isEqualTo(stored("1", 1, 0));
+        assertThat(kept.getPrevious())
+                .isEqualTo(PreviousValue.newBuilder().setValue(bytes("1")).setVersion(1).build());
         var right = Condition.newBuilder().setValue(bytes("1")).build();
         var removed = apply(3, Operations.delete(bytes("k"), right, true, null)).getDelete();
-        assertThat(removed.getNotApplied()).isFalse();
+        assertThat(removed.getApplied()).isTrue();
         assertThat(removed.getVersion()).isZero();
         assertThat(removed.getPrevious().getValue()).isEqualTo(bytes("1"));
         assertThat(state.values()).isEmpty();
@@ -83,14 +86,14 @@ class KeyWritesTest {
     void aDeleteOfAMissingKeyIsDoneAndChangesNothing() {
         var outcome = apply(1, Operations.delete(bytes("k"), null)).getDelete();
         assertThat(outcome.getExisted()).isFalse();
-        assertThat(outcome.getNotApplied()).isFalse();
+        assertThat(outcome.getApplied()).isTrue();
         assertThat(state.changes).isEmpty();
     }
 
     @Test
     void aConditionWithoutAKindIsNoOperation() {
         var nothing = Condition.getDefaultInstance();
-        assertThat(reason(Operations.set(bytes("k"), bytes("1"), 0, nothing, false, null)))
+        assertThat(reason(TestOperations.set(bytes("k"), bytes("1"), 0, nothing, false, null)))
                 .isEqualTo(ErrorReason.MALFORMED_OPERATION);
         assertThat(reason(Operations.delete(bytes("k"), nothing, false, null)))
                 .isEqualTo(ErrorReason.MALFORMED_OPERATION);
@@ -115,28 +118,17 @@ class KeyWritesTest {
     @Test
     void anAppendBeyondTheLargestValueIsRejectedWithItsSizes() {
         apply(1, Operations.set(bytes("k"), bytes("1234"), null));
-        var rejected = apply(2, Operations.append(bytes("k"), bytes("567"), 0, 6, null))
+        var rejected = apply(2, TestOperations.append(bytes("k"), bytes("567"), 0, 6, null))
                 .getRejected();
         assertThat(rejected.getReason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE);
         assertThat(rejected.getMessage()).isEqualTo("the value has 4 bytes and would have 7; a value has at most 6");
         assertThat(state.read("k")).contains("1234");
         assertThat(state.revision).isEqualTo(1);
-        assertThat(apply(3, Operations.append(bytes("k"), bytes("56"), 0, 6, null))
+        assertThat(apply(3, TestOperations.append(bytes("k"), bytes("56"), 0, 6, null))
                         .getAppend()
                         .getLength())
                 .isEqualTo(6);
     }
-
-
-
-
-
-
-
-
-
-
-
 
     @Test
     void anIncrementCountsFromZeroAndKeepsTheTimeToLive() {
@@ -203,7 +195,7 @@ class KeyWritesTest {
     @Test
     void expireGivesAnotherTimeAndPersistTakesItAway() {
         apply(1000, Operations.set(bytes("k"), bytes("1"), 10, null));
-        var expired = apply(1005, Operations.expire(bytes("k"), 100, null)).getExpire();
+        var expired = apply(1005, TestOperations.expire(bytes("k"), 100, null)).getExpire();
         assertThat(expired.getExisted()).isTrue();
         assertThat(expired.getVersion()).isEqualTo(2);
         assertThat(state.values().get(bytes("k"))).isEqualTo(stored("1", 2, 1105));
@@ -211,7 +203,7 @@ class KeyWritesTest {
                 .containsExactly(change(Change.Kind.EXPIRY_CHANGED, 2)
                         .setExpiresAtMillis(1105)
                         .build());
-        apply(1050, Operations.expire(bytes("k"), 0, null));
+        apply(1050, TestOperations.expire(bytes("k"), 0, null));
         assertThat(state.values().get(bytes("k"))).isEqualTo(stored("1", 3, 0));
         assertThat(state.changes)
                 .containsExactly(change(Change.Kind.EXPIRY_CHANGED, 3).build());
@@ -219,16 +211,16 @@ class KeyWritesTest {
 
     @Test
     void anExpiryThatChangesNothingIsNoWrite() {
-        assertThat(apply(1000, Operations.expire(bytes("k"), 10, null))
+        assertThat(apply(1000, TestOperations.expire(bytes("k"), 10, null))
                         .getExpire()
                         .getExisted())
                 .isFalse();
         apply(1000, Operations.set(bytes("k"), bytes("1"), null));
-        var persisted = apply(1001, Operations.expire(bytes("k"), 0, null)).getExpire();
+        var persisted = apply(1001, TestOperations.expire(bytes("k"), 0, null)).getPersist();
         assertThat(persisted.getExisted()).isTrue();
         assertThat(persisted.getVersion()).isEqualTo(1);
-        apply(1001, Operations.expire(bytes("k"), 9, null));
-        assertThat(apply(1010, Operations.expire(bytes("k"), 10, null))
+        apply(1001, TestOperations.expire(bytes("k"), 9, null));
+        assertThat(apply(1010, TestOperations.expire(bytes("k"), 10, null))
                         .getExpire()
                         .getExisted())
                 .as("its time was over")
@@ -243,7 +235,7 @@ class KeyWritesTest {
                 .setClientId(bytes("c"))
                 .setSequence(1)
                 .build();
-        var increment = Operations.increment(bytes("k"), 1, 0, stamp);
+        var increment = TestOperations.increment(bytes("k"), 1, 0, stamp);
         apply(1, Operations.set(bytes("k"), bytes("x"), null));
         assertThat(apply(2, increment).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
         apply(3, Operations.set(bytes("k"), bytes("1"), null));
@@ -254,11 +246,11 @@ class KeyWritesTest {
     }
 
     private static byte[] append(String value, long timeToLiveMillis) {
-        return Operations.append(bytes("k"), bytes(value), timeToLiveMillis, 1000, null);
+        return TestOperations.append(bytes("k"), bytes(value), timeToLiveMillis, 1000, null);
     }
 
     private static byte[] increment(long amount, long timeToLiveMillis) {
-        return Operations.increment(bytes("k"), amount, timeToLiveMillis, null);
+        return TestOperations.increment(bytes("k"), amount, timeToLiveMillis, null);
     }
 
     private Outcome apply(long timestampMillis, byte[] operation) {

@@ -29,7 +29,6 @@ import java.util.function.BiPredicate;
 
 /** A partition in memory, with a primary's evaluator. Its rows are written only from encoded log entries. */
 public final class MemoryState implements RowReader {
-
     private final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
     private final ArrayDeque<byte[]> uncommitted = new ArrayDeque<>();
     private final SessionTable.Limits limits;

@@ -3,12 +3,10 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -20,12 +18,12 @@ class OperationsTest {
     @Test
     void whatCanMakeTheDataLargerIsKnownByItsBytes() {
         assertThat(Operations.adds(Operations.set(KEY, KEY, SESSION))).isTrue();
-        assertThat(Operations.adds(Operations.append(KEY, KEY, 0, 100, SESSION)))
+        assertThat(Operations.adds(TestOperations.append(KEY, KEY, 0, 100, SESSION)))
                 .isTrue();
-        assertThat(Operations.adds(Operations.increment(KEY, 1, 0, SESSION))).isTrue();
+        assertThat(Operations.adds(TestOperations.increment(KEY, 1, 0, SESSION))).isTrue();
 
         assertThat(Operations.adds(Operations.delete(KEY, SESSION))).isFalse();
-        assertThat(Operations.adds(Operations.expire(KEY, 1, SESSION))).isFalse();
+        assertThat(Operations.adds(TestOperations.expire(KEY, 1, SESSION))).isFalse();
         assertThat(Operations.adds(Operations.deleteRange(KeySpan.ALL, SESSION)))
                 .isFalse();
         assertThat(Operations.adds(Operations.removeExpired(1))).isFalse();
@@ -35,16 +33,16 @@ class OperationsTest {
 
     @Test
     void aTransactionAddsIfAnyOfItsWritesDoes() {
-        var delete = TransactionWrite.newBuilder()
-                .setDelete(DeleteOperation.newBuilder().setKey(KEY))
+        var delete = TransactionOperation.newBuilder()
+                .setDelete(TransactionOperation.Delete.newBuilder().setKey(KEY))
                 .build();
-        var set = TransactionWrite.newBuilder()
-                .setSet(SetOperation.newBuilder().setKey(KEY).setValue(KEY))
+        var set = TransactionOperation.newBuilder()
+                .setSet(TransactionOperation.Set.newBuilder().setKey(KEY).setValue(KEY))
                 .build();
-        var transaction = TransactionOperation.newBuilder().addThenWrites(delete);
+        var transaction = TransactionRequest.newBuilder().addThenOperations(delete);
         assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
                 .isFalse();
-        transaction.addElseWrites(set);
+        transaction.addElseOperations(set);
         assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
                 .isTrue();
         }
@@ -61,7 +59,7 @@ class OperationsTest {
         assertThat(Operations.adds(Commands.write("nosuch"))).isFalse();
 
         var fields = Operation.newBuilder();
-        fields.getHashSetBuilder().setKey(KEY);
+        fields.getSetFieldsBuilder().setKey(KEY);
         assertThat(Operations.adds(Operations.encode(fields, SESSION))).isTrue();
     }
 }

@@ -5,19 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Replies;
-import io.aitta.proto.record.v1.AppendOperation;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.Effects;
-import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.HashField;
-import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,12 +37,12 @@ class RecordBytesTest {
         state.apply(1000, set, Operations.delete(KEY, null), Operations.marker(KEY));
 
         assertThat(hex(set))
-                .isEqualTo("0a0a" + "0a016b" + "120176" + "18e0d403" + "7a0c" + "0a0163" + "1007" + "1805" + "20ac02"
+                .isEqualTo("0a0a" + "1a016b" + "220176" + "28e0d403" + "7a0c" + "0a0163" + "1007" + "1805" + "20ac02"
                         + "2802");
         String changes = "1a0e" + "0801" + "12016b" + "1a0176" + "2001" + "28c8dc03" + "1a0b" + "0802" + "12016b"
                 + "2002" + "48c8dc03";
-        String outcome = "1a0f" + "0807" + "1002" + "1d086b32aa" + "2204" + "0a020801";
-        String session = "221e" + "0a0163" + "2219" + "08e807" + "1005" + outcome + "20ac02";
+        String outcome = "1a11" + "0807" + "1002" + "1d086b32aa" + "2206" + "0a0410011801";
+        String session = "2220" + "0a0163" + "221b" + "08e807" + "1005" + outcome + "20ac02";
         assertThat(hex(state.entries.get(0))).isEqualTo("0805" + "10e807" + changes + session + "2802" + "3a016b");
     }
 
@@ -55,13 +51,14 @@ class RecordBytesTest {
         var present = Condition.newBuilder().setExists(true).build();
         var none = Condition.newBuilder().setVersion(0).build();
         var value = ByteString.copyFromUtf8("v");
-        assertThat(hex(Operations.set(KEY, value, 0, present, true, null)))
-                .isEqualTo("0a0c" + "0a016b" + "120176" + "22020801" + "2801");
-        assertThat(hex(Operations.delete(KEY, none, true, null))).isEqualTo("1209" + "0a016b" + "12021000" + "1801");
-        assertThat(hex(Operations.append(KEY, value, 1000, 512, null)))
-                .isEqualTo("220c" + "0a016b" + "120176" + "18e807" + "208004");
-        assertThat(hex(Operations.increment(KEY, -2, 1000, null))).isEqualTo("2a08" + "0a016b" + "1003" + "18e807");
-        assertThat(hex(Operations.expire(KEY, 1000, null))).isEqualTo("3206" + "0a016b" + "10e807");
+        assertThat(hex(TestOperations.set(KEY, value, 0, present, true, null)))
+                .isEqualTo("0a0e" + "1a016b" + "220176" + "2800" + "32020801" + "3801");
+        assertThat(hex(Operations.delete(KEY, none, true, null))).isEqualTo("1209" + "1a016b" + "22021000" + "2801");
+        assertThat(hex(TestOperations.append(KEY, value, 1000, 512, null)))
+                .isEqualTo("2206" + "1a016b" + "220176" + "7206" + "08e807" + "188004");
+        assertThat(hex(TestOperations.increment(KEY, -2, 1000, null))).isEqualTo("2a05" + "1a016b" + "2003" + "7203" + "08e807");
+        assertThat(hex(TestOperations.expire(KEY, 1000, null))).isEqualTo("3206" + "1a016b" + "20e807");
+        assertThat(hex(TestOperations.expire(KEY, 0, null))).isEqualTo("5a03" + "1a016b");
         assertThat(hex(Operations.deleteRange(new KeySpan(KEY, value), null))).isEqualTo("3a06" + "0a016b" + "120176");
         assertThat(hex(Operations.removeExpired(256))).isEqualTo("4203" + "088002");
     }
@@ -72,12 +69,12 @@ class RecordBytesTest {
         var value = ByteString.copyFromUtf8("v");
         var operation = Operation.newBuilder();
         operation
-                .getHashSetBuilder()
+                .getSetFieldsBuilder()
                 .setKey(KEY)
                 .addFields(HashField.newBuilder().setName(name).setValue(value))
                 .setTimeToLiveMillis(1000);
         assertThat(hex(Operations.encode(operation, null)))
-                .isEqualTo("4a0e" + "0a016b" + "1206" + "0a0166" + "120176" + "20e807");
+                .isEqualTo("4a0e" + "1a016b" + "2206" + "0a0166" + "120176" + "28e807");
 
         var request = operation.getRedisBuilder().setTransaction(true);
         request.addCommandsBuilder().addArguments(KEY).setCursor(name).setMaxItems(2);
@@ -97,21 +94,21 @@ class RecordBytesTest {
 
     @Test
     void theBytesOfATransactionNeverChange() {
-        var transaction = TransactionOperation.newBuilder()
-                .addCompares(Compare.newBuilder().setKey(KEY).setVersion(3))
-                .addThenWrites(TransactionWrite.newBuilder()
-                        .setGet(GetOperation.newBuilder().setKey(KEY)))
-                .addThenWrites(TransactionWrite.newBuilder()
-                        .setExpire(ExpireOperation.newBuilder().setKey(KEY).setTimeToLiveMillis(9)))
-                .addElseWrites(TransactionWrite.newBuilder()
+        var transaction = TransactionRequest.newBuilder()
+                .addCompares(Compare.newBuilder().setKey(KEY).setCondition(Condition.newBuilder().setVersion(3)))
+                .addThenOperations(TransactionOperation.newBuilder()
+                        .setGet(TransactionOperation.Get.newBuilder().setKey(KEY)))
+                .addThenOperations(TransactionOperation.newBuilder()
+                        .setExpire(TransactionOperation.Expire.newBuilder().setKey(KEY).setTimeToLiveMillis(9)))
+                .addElseOperations(TransactionOperation.newBuilder()
                         .setIncrement(
-                                IncrementOperation.newBuilder().setKey(KEY).setAmount(1)))
-                .addElseWrites(TransactionWrite.newBuilder()
-                        .setAppend(AppendOperation.newBuilder().setKey(KEY).setMaxValueBytes(9)))
+                                TransactionOperation.Increment.newBuilder().setKey(KEY).setAmount(1)))
+                .addElseOperations(TransactionOperation.newBuilder()
+                        .setAppend(TransactionOperation.Append.newBuilder().setKey(KEY)))
                 .build();
         assertThat(hex(Operations.transaction(transaction, null)))
-                .isEqualTo("1a29" + "0a05" + "0a016b" + "1803" + "1205" + "3203" + "0a016b" + "1207" + "2a05" + "0a016b"
-                        + "1009" + "1a07" + "2205" + "0a016b" + "1002" + "1a07" + "1a05" + "0a016b" + "2009");
+                .isEqualTo("1a29" + "1a07" + "0a016b" + "12021003" + "2205" + "0a03" + "0a016b" + "2207" + "3205"
+                        + "0a016b" + "1009" + "2a07" + "2a05" + "0a016b" + "1002" + "2a05" + "2203" + "0a016b");
     }
 
     private static String hex(byte[] bytes) {

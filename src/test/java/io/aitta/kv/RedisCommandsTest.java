@@ -9,11 +9,11 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.WatchedKey;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,11 +56,11 @@ class RedisCommandsTest {
             assertThat(run((Object[]) wrong.split(" ")).getReason()).as(wrong).isEqualTo(ErrorReason.WRONG_TYPE);
         }
         for (byte[] wrong : List.of(
-                Operations.increment(H, 1, 0, null),
-                Operations.set(H, H, 0, null, true, null),
-                Operations.set(H, H, 0, Condition.newBuilder().setValue(H).build(), false, null),
+                TestOperations.increment(H, 1, 0, null),
+                TestOperations.set(H, H, 0, null, true, null),
+                TestOperations.set(H, H, 0, Condition.newBuilder().setValue(H).build(), false, null),
                 Operations.delete(H, null, true, null),
-                Operations.append(H, H, 0, 10, null))) {
+                TestOperations.append(H, H, 0, 10, null))) {
             assertThat(apply(wrong).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
         }
         assertThat(state.revision).isEqualTo(1);

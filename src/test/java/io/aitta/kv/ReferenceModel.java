@@ -3,22 +3,20 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.RowLayout.ExpiryEntry;
-import io.aitta.proto.record.v1.AppendOperation;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.HashSetOperation;
-import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
-import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.PreviousValue;
+import io.aitta.proto.v1.SetFieldsRequest;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResult;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -45,6 +43,9 @@ final class ReferenceModel {
 
     long now;
     long revision;
+
+    /** The settings that came with the current operation. */
+    private TableSettings table;
     TreeSet<ExpiryEntry> expiryIndex = new TreeSet<>(Comparator.comparingLong(ExpiryEntry::expiresAtMillis)
             .thenComparing(ExpiryEntry::key, ByteString.unsignedLexicographicalComparator()));
 
@@ -99,6 +100,7 @@ final class ReferenceModel {
     private Outcome apply(Operation operation) throws RejectedByModel {
         var outcome = Outcome.newBuilder();
         long next = revision + 1;
+        table = operation.getTable();
         switch (operation.getKindCase()) {
             case SET -> {
                 var set = operation.getSet();
@@ -108,13 +110,13 @@ final class ReferenceModel {
                 }
                 boolean holds = !set.hasCondition() || holds(set.getCondition(), old);
                 if (holds) {
-                    set(set, next);
+                    store(set.getKey(), set.getValue(), next, expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis()));
                     revision = next;
                 }
                 var response = outcome.getSetBuilder()
-                        .setNotApplied(!holds)
+                        .setApplied(holds)
                         .setVersion(versionOf(current(set.getKey()), holds ? next : 0));
-                old.filter(value -> set.getReturnPrevious()).ifPresent(response::setPrevious);
+                old.filter(value -> set.getReturnPrevious()).map(this::previous).ifPresent(response::setPrevious);
             }
             case DELETE -> {
                 var delete = operation.getDelete();
@@ -123,32 +125,40 @@ final class ReferenceModel {
                     requireValue(old);
                 }
                 var response = outcome.getDeleteBuilder().setExisted(old.isPresent());
-                old.filter(value -> delete.getReturnPrevious()).ifPresent(response::setPrevious);
+                old.filter(value -> delete.getReturnPrevious()).map(this::previous).ifPresent(response::setPrevious);
                 if (delete.hasCondition() && !holds(delete.getCondition(), old)) {
-                    response.setNotApplied(true).setVersion(versionOf(old, 0));
+                    response.setVersion(versionOf(old, 0));
                 } else {
+                    response.setApplied(true);
                     delete(delete.getKey());
                     revision = next;
                 }
             }
             case APPEND -> {
                 outcome.getAppendBuilder()
-                        .setLength(append(operation.getAppend(), next))
+                        .setLength(append(operation.getAppend().getKey(), operation.getAppend().getValue(), next))
                         .setVersion(next);
                 revision = next;
             }
             case INCREMENT -> {
                 var increment = operation.getIncrement();
-                outcome.getIncrementBuilder().setVersion(next).setValue(Long.parseLong(increment(increment, next)));
+                outcome.getIncrementBuilder().setVersion(next).setValue(increment(increment.getKey(), increment.getAmount(), next));
                 revision = next;
             }
             case EXPIRE -> {
                 var expire = operation.getExpire();
                 var response = outcome.getExpireBuilder().setExisted(current(expire.getKey()).isPresent());
-                if (expire(expire, next)) {
+                if (expire(expire.getKey(), expiry(expire.getTimeToLiveMillis()), next)) {
                     revision = next;
                 }
                 response.setVersion(versionOf(current(expire.getKey()), 0));
+            }
+            case PERSIST -> {
+                var key = operation.getPersist().getKey();
+                if (expire(key, 0, next)) {
+                    revision = next;
+                }
+                outcome.getPersistBuilder().setExisted(current(key).isPresent()).setVersion(versionOf(current(key), 0));
             }
             case DELETE_RANGE -> {
                 var span = new KeySpan(
@@ -165,28 +175,22 @@ final class ReferenceModel {
             }
             case REMOVE_EXPIRED -> removeExpired(operation.getRemoveExpired(), outcome);
             case TRANSACTION -> transaction(operation.getTransaction(), outcome);
-            case HASH_SET -> setFields(operation.getHashSet(), next, outcome);
+            case SET_FIELDS -> setFields(operation.getSetFields(), next, outcome);
             case REDIS -> outcome.setRedis(new RedisModel(this, operation.getRedis()).run());
             case MARKER, KIND_NOT_SET -> throw new AssertionError(operation);
         }
         return outcome.build();
     }
 
-    private void setFields(HashSetOperation set, long version, Outcome.Builder outcome) throws RejectedByModel {
+    private void setFields(SetFieldsRequest set, long version, Outcome.Builder outcome) throws RejectedByModel {
         var old = current(set.getKey());
         var hash = hash(old, set.getKey());
         set.getFieldsList().forEach(field -> hash.put(field.getName(), field.getValue()));
-        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(set.getTimeToLiveMillis());
+        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
         store(set.getKey(), hash, version, expires);
         revision = version;
-        outcome.getHashSetBuilder().setVersion(version);
+        outcome.getSetFieldsBuilder().setVersion(version);
     }
-
-
-
-
-
-
 
     static void requireValue(Optional<StoredValue> cell) throws RejectedByModel {
         if (cell.isPresent() && cell.get().getFields() > 0) {
@@ -225,10 +229,10 @@ final class ReferenceModel {
         outcome.getRemoveExpiredBuilder().setRemoved(removed).setLookedAt(lookedAt.size());
     }
 
-    private void transaction(TransactionOperation transaction, Outcome.Builder outcome) throws RejectedByModel {
+    private void transaction(TransactionRequest transaction, Outcome.Builder outcome) throws RejectedByModel {
         boolean holds = true;
         for (Compare compare : transaction.getComparesList()) {
-            holds &= holds(conditionOf(compare), current(compare.getKey()));
+            holds &= holds(compare.getCondition(), current(compare.getKey()));
         }
         var untouched = new TreeMap<>(cells);
         var untouchedHashes = new HashMap<>(hashes);
@@ -236,8 +240,8 @@ final class ReferenceModel {
         long next = revision + 1;
         boolean wrote = false;
         var response = outcome.getTransactionBuilder().setSucceeded(holds);
-        for (TransactionWrite write : holds ? transaction.getThenWritesList() : transaction.getElseWritesList()) {
-            var result = WriteResult.newBuilder();
+        for (TransactionOperation write : holds ? transaction.getThenOperationsList() : transaction.getElseOperationsList()) {
+            var result = TransactionResult.newBuilder();
             try {
                 wrote |= write(write, next, result);
             } catch (RejectedByModel rejected) {
@@ -248,26 +252,33 @@ final class ReferenceModel {
             }
             response.addResults(result);
         }
-        
         if (wrote) {
             revision = next;
             response.setVersion(next);
         }
     }
 
-    private boolean write(TransactionWrite write, long version, WriteResult.Builder result) throws RejectedByModel {
+    private boolean write(TransactionOperation write, long version, TransactionResult.Builder result) throws RejectedByModel {
         ByteString key;
         boolean wrote = true;
         var before = new TreeMap<>(cells);
         switch (write.getKindCase()) {
-            case SET -> set(write.getSet(), version);
+            case SET -> {
+                var set = write.getSet();
+                store(set.getKey(), set.getValue(), version, expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis()));
+            }
             case DELETE -> delete(write.getDelete().getKey());
-            case APPEND -> result.setLength(append(write.getAppend(), version));
-            case INCREMENT -> result.setNumber(Long.parseLong(increment(write.getIncrement(), version)));
-            case EXPIRE -> wrote = expire(write.getExpire(), version);
+            case APPEND -> result.setLength(append(write.getAppend().getKey(), write.getAppend().getValue(), version));
+            case INCREMENT ->
+                result.setNumber(increment(write.getIncrement().getKey(), write.getIncrement().getAmount(), version));
+            case EXPIRE ->
+                wrote = expire(write.getExpire().getKey(), expiry(write.getExpire().getTimeToLiveMillis()), version);
+            case PERSIST -> wrote = expire(write.getPersist().getKey(), 0, version);
             case GET -> {
-                requireValue(current(write.getGet().getKey()));
-                current(write.getGet().getKey()).ifPresent(result::setValue);
+                var found = current(write.getGet().getKey());
+                requireValue(found);
+                found.ifPresent(cell -> result.setValue(cell.getValue()));
+                found.flatMap(this::remaining).ifPresent(result::setRemainingMillis);
                 wrote = false;
             }
             case KIND_NOT_SET -> throw new AssertionError(write);
@@ -278,6 +289,7 @@ final class ReferenceModel {
             case APPEND -> write.getAppend().getKey();
             case INCREMENT -> write.getIncrement().getKey();
             case EXPIRE -> write.getExpire().getKey();
+            case PERSIST -> write.getPersist().getKey();
             case GET -> write.getGet().getKey();
             case KIND_NOT_SET -> throw new AssertionError(write);
         };
@@ -285,8 +297,18 @@ final class ReferenceModel {
         return wrote;
     }
 
-    private void set(SetOperation set, long version) {
-        store(set.getKey(), set.getValue(), version, expiry(set.getTimeToLiveMillis()));
+    private PreviousValue previous(StoredValue cell) {
+        var previous = PreviousValue.newBuilder().setValue(cell.getValue()).setVersion(cell.getVersion());
+        remaining(cell).ifPresent(previous::setRemainingMillis);
+        return previous.build();
+    }
+
+    private Optional<Long> remaining(StoredValue cell) {
+        return Optional.of(cell.getExpiresAtMillis()).filter(at -> at != 0 && at != Long.MAX_VALUE).map(at -> at - now);
+    }
+
+    private long expiry(boolean isNamed, long timeToLive) {
+        return expiry(isNamed ? timeToLive : table.getDefaultTimeToLiveMillis());
     }
 
     /** Does not remove an expired value, which counts as missing: the removal of expired keys must still find it. */
@@ -298,32 +320,29 @@ final class ReferenceModel {
         }
     }
 
-    private long append(AppendOperation append, long version) throws RejectedByModel {
-        var old = current(append.getKey());
+    private long append(ByteString key, ByteString bytes, long version) throws RejectedByModel {
+        var old = current(key);
         requireValue(old);
-        var whole = old.map(StoredValue::getValue).orElse(ByteString.EMPTY).concat(append.getValue());
-        if (whole.size() > append.getMaxValueBytes()) {
+        var whole = old.map(StoredValue::getValue).orElse(ByteString.EMPTY).concat(bytes);
+        if (whole.size() > table.getMaxValueBytes()) {
             throw new RejectedByModel("VALUE_TOO_LARGE");
         }
-        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(append.getTimeToLiveMillis());
-        store(append.getKey(), whole, version, expires);
+        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(table.getDefaultTimeToLiveMillis());
+        store(key, whole, version, expires);
         return whole.size();
     }
 
-    private String increment(IncrementOperation increment, long version) throws RejectedByModel {
-        var key = increment.getKey();
+    private long increment(ByteString key, long amount, long version) throws RejectedByModel {
         var old = current(key);
-        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(increment.getTimeToLiveMillis());
-        
+        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(table.getDefaultTimeToLiveMillis());
         requireValue(old);
-        var sum = sum(old.map(StoredValue::getValue), increment.getAmount());
+        var sum = sum(old.map(StoredValue::getValue), amount);
         store(key, ByteString.copyFromUtf8(sum), version, expires);
-        return sum;
+        return Long.parseLong(sum);
     }
 
     static String sum(Optional<ByteString> old, long amount) throws RejectedByModel {
         var text = old.map(ByteString::toStringUtf8).orElse("0");
-        
         if (!text.matches("-?[0-9]+") || !isWithin64Bits(new BigInteger(text))) {
             throw new RejectedByModel("NOT_A_NUMBER");
         }
@@ -338,19 +357,11 @@ final class ReferenceModel {
         return number.compareTo(MIN) >= 0 && number.compareTo(MAX) <= 0;
     }
 
-    private boolean expire(ExpireOperation expire, long version) {
-        return expire(expire.getKey(), expiry(expire.getTimeToLiveMillis()), version);
-    }
-
     boolean expire(ByteString key, long expires, long version) {
         var old = current(key).filter(cell -> cell.getExpiresAtMillis() != expires);
         old.ifPresent(cell -> putCell(key, cell.toBuilder().setVersion(version).setExpiresAtMillis(expires).build()));
         return old.isPresent();
     }
-
-
-
-
 
     void store(ByteString key, ByteString value, long version, long expires) {
         var cell = StoredValue.newBuilder().setValue(value).setVersion(version).setExpiresAtMillis(expires);
@@ -403,16 +414,6 @@ final class ReferenceModel {
 
     private static long versionOf(Optional<StoredValue> value, long ifMissing) {
         return value.map(StoredValue::getVersion).orElse(ifMissing);
-    }
-
-    private static Condition conditionOf(Compare compare) {
-        return switch (compare.getExpectedCase()) {
-            case EXISTS -> Condition.newBuilder().setExists(compare.getExists()).build();
-            case VERSION ->
-                Condition.newBuilder().setVersion(compare.getVersion()).build();
-            case VALUE -> Condition.newBuilder().setValue(compare.getValue()).build();
-            case EXPECTED_NOT_SET -> throw new AssertionError(compare);
-        };
     }
 
     private static boolean holds(Condition condition, Optional<StoredValue> current) throws RejectedByModel {

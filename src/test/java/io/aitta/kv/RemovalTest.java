@@ -25,7 +25,7 @@ class RemovalTest {
                 deleteRange("b", "c"),
                 set("b"),
                 Operations.delete(bytes("bb"), null),
-                Operations.increment(bytes("bc"), 1, 0, null));
+                TestOperations.increment(bytes("bc"), 1, 0, null));
         assertThat(outcomes.get(1).getDeleteRange().getVersion()).isEqualTo(5);
         assertThat(outcomes.get(3).getDelete().getExisted()).isFalse();
         assertThat(state.values()).containsOnlyKeys(bytes("a"), bytes("b"), bytes("bc"), bytes("c"));
@@ -45,7 +45,7 @@ class RemovalTest {
     void operationsAfterARangeInTheSameBatchSeeNothingOfWhatWasStored() {
         state.apply(1, Operations.set(bytes("n"), bytes("41"), null));
         var outcomes =
-                state.apply(2, Operations.deleteRange(KeySpan.ALL, null), Operations.increment(bytes("n"), 1, 0, null));
+                state.apply(2, Operations.deleteRange(KeySpan.ALL, null), TestOperations.increment(bytes("n"), 1, 0, null));
         assertThat(outcomes.get(1).getIncrement().getValue()).isEqualTo(1);
     }
 
@@ -81,7 +81,7 @@ class RemovalTest {
     @Test
     void anEntryOfATimeThatItsKeyHasNoMoreIsDroppedAndTheKeyStays() {
         state.apply(1000, setFor("later", 10), setFor("never", 10), setFor("gone", 10), setFor("ranged", 10));
-        state.apply(1001, Operations.expire(bytes("later"), 100, null), Operations.expire(bytes("never"), 0, null));
+        state.apply(1001, TestOperations.expire(bytes("later"), 100, null), TestOperations.expire(bytes("never"), 0, null));
         state.apply(1001, Operations.delete(bytes("gone"), null), deleteRange("ranged", "s"));
         var outcome = removeExpired(1050, 10).getRemoveExpired();
         assertThat(outcome.getRemoved()).isZero();

@@ -3,28 +3,30 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
-import io.aitta.proto.record.v1.ExpireOperation;
 import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.HashField;
-import io.aitta.proto.record.v1.HashSetOperation;
-import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.record.v1.WatchedKey;
+import io.aitta.proto.v1.AppendRequest;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.DeleteRequest;
+import io.aitta.proto.v1.ExpireRequest;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.IncrementRequest;
+import io.aitta.proto.v1.PersistRequest;
+import io.aitta.proto.v1.SetFieldsRequest;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -218,7 +220,8 @@ class SemanticsPropertyTest {
     Arbitrary<List<Step>> steps() {
         var timePasses = Arbitraries.frequency(Tuple.of(6, 0L), Tuple.of(2, 1L), Tuple.of(2, 10L), Tuple.of(1, 40L));
         return Combinators.combine(
-                        operations(),
+                        Combinators.combine(operations(), tables())
+                                .as((operation, table) -> operation.toBuilder().setTable(table).build()),
                         timePasses,
                         Arbitraries.of(true, false),
                         Arbitraries.of("one", "two").injectNull(0.6),
@@ -242,16 +245,16 @@ class SemanticsPropertyTest {
                                 writes().list().ofMaxSize(4),
                                 writes().list().ofMaxSize(4))
                         .as((compares, thenWrites, elseWrites) -> operation()
-                                .setTransaction(TransactionOperation.newBuilder()
+                                .setTransaction(TransactionRequest.newBuilder()
                                         .addAllCompares(compares)
-                                        .addAllThenWrites(thenWrites)
-                                        .addAllElseWrites(elseWrites))
+                                        .addAllThenOperations(thenWrites)
+                                        .addAllElseOperations(elseWrites))
                                 .build())));
     }
 
     private static Arbitrary<Operation> ofKeys() {
         return Arbitraries.oneOf(List.of(
-                hashSets().map(set -> operation().setHashSet(set).build()),
+                hashSets().map(set -> operation().setSetFields(set).build()),
                 Combinators.combine(sets(), conditions().injectNull(0.5), Arbitraries.of(true, false))
                         .as((set, condition, previous) -> {
                             var conditional = set.toBuilder().setReturnPrevious(previous);
@@ -268,7 +271,8 @@ class SemanticsPropertyTest {
                         }),
                 appends().map(append -> operation().setAppend(append).build()),
                 increments().map(increment -> operation().setIncrement(increment).build()),
-                expires().map(expire -> operation().setExpire(expire).build())));
+                expires().map(expire -> operation().setExpire(expire).build()),
+                keys().map(key -> operation().setPersist(PersistRequest.newBuilder().setKey(key)).build())));
     }
 
     private static Arbitrary<Operation> ofRedis() {
@@ -328,85 +332,82 @@ class SemanticsPropertyTest {
                 .as(chosen -> Commands.command(chosen.stream().flatMap(List::stream).toArray()));
     }
 
-    private static Arbitrary<HashSetOperation> hashSets() {
+    private static Arbitrary<SetFieldsRequest> hashSets() {
         var changed = Combinators.combine(fields(), values())
                 .as((name, value) ->
                         HashField.newBuilder().setName(name).setValue(value).build());
         return Combinators.combine(
                         keys(), changed.list().ofMinSize(1).ofMaxSize(3), timesToLive())
-                .as((key, fields, timeToLive) -> HashSetOperation.newBuilder()
+                .as((key, fields, timeToLive) -> SetFieldsRequest.newBuilder()
                         .setKey(key)
                         .addAllFields(fields)
                         .setTimeToLiveMillis(timeToLive)
                         .build());
     }
 
-
-
     private static Arbitrary<ByteString> fields() {
         return Arbitraries.of(FIELDS);
     }
-
-
 
     private static Operation.Builder operation() {
         return Operation.newBuilder();
     }
 
-    private static Arbitrary<TransactionWrite> writes() {
-        return Arbitraries.oneOf(List.of(
-                sets().map(set -> TransactionWrite.newBuilder().setSet(set).build()),
-                deletes()
-                        .map(delete ->
-                                TransactionWrite.newBuilder().setDelete(delete).build()),
-                appends()
-                        .map(append ->
-                                TransactionWrite.newBuilder().setAppend(append).build()),
-                increments().map(increment -> TransactionWrite.newBuilder()
-                        .setIncrement(increment)
-                        .build()),
-                expires()
-                        .map(expire ->
-                                TransactionWrite.newBuilder().setExpire(expire).build()),
-                keys().map(key -> TransactionWrite.newBuilder()
-                        .setGet(GetOperation.newBuilder().setKey(key))
-                        .build())));
+    private static Arbitrary<TransactionOperation> writes() {
+        var kinds = Arbitraries.of(TransactionOperation.KindCase.class)
+                .filter(kind -> kind != TransactionOperation.KindCase.KIND_NOT_SET);
+        return Combinators.combine(kinds, sets(), increments()).as((kind, set, increment) -> {
+            var write = TransactionOperation.newBuilder();
+            var key = set.getKey();
+            switch (kind) {
+                case SET -> {
+                    write.getSetBuilder().setKey(key).setValue(set.getValue());
+                    if (set.hasTimeToLiveMillis()) {
+                        write.getSetBuilder().setTimeToLiveMillis(set.getTimeToLiveMillis());
+                    }
+                }
+                case DELETE -> write.getDeleteBuilder().setKey(key);
+                case APPEND -> write.getAppendBuilder().setKey(key).setValue(set.getValue());
+                case INCREMENT -> write.getIncrementBuilder().setKey(key).setAmount(increment.getAmount());
+                case EXPIRE -> write.getExpireBuilder().setKey(key).setTimeToLiveMillis(set.getTimeToLiveMillis());
+                case PERSIST -> write.getPersistBuilder().setKey(key);
+                default -> write.getGetBuilder().setKey(key);
+            }
+            return write.build();
+        });
     }
 
-    private static Arbitrary<SetOperation> sets() {
-        return Combinators.combine(keys(), values(), timesToLive())
-                .as((key, value, timeToLive) -> SetOperation.newBuilder()
-                        .setKey(key)
-                        .setValue(value)
-                        .setTimeToLiveMillis(timeToLive)
-                        .build());
-    }
-
-    private static Arbitrary<DeleteOperation> deletes() {
-        return keys().map(key -> DeleteOperation.newBuilder().setKey(key).build());
-    }
-
-    private static Arbitrary<AppendOperation> appends() {
-        return Combinators.combine(keys(), values(), timesToLive(), Arbitraries.of(1L, 5L, 1000L))
-                .as((key, value, timeToLive, max) -> AppendOperation.newBuilder()
-                        .setKey(key)
-                        .setValue(value)
-                        .setTimeToLiveMillis(timeToLive)
+    private static Arbitrary<TableSettings> tables() {
+        return Combinators.combine(timesToLive(), Arbitraries.of(1, 5, 1000))
+                .as((timeToLive, max) -> TableSettings.newBuilder()
+                        .setDefaultTimeToLiveMillis(timeToLive)
                         .setMaxValueBytes(max)
                         .build());
     }
 
-    private static Arbitrary<IncrementOperation> increments() {
-        return Combinators.combine(keys(), Arbitraries.of(0L, 1L, -1L, Long.MAX_VALUE, Long.MIN_VALUE), timesToLive())
-                .as((key, amount, timeToLive) -> IncrementOperation.newBuilder()
-                        .setKey(key)
-                        .setAmount(amount)
-                        .setTimeToLiveMillis(timeToLive)
-                        .build());
+    private static Arbitrary<SetRequest> sets() {
+        return Combinators.combine(keys(), values(), timesToLive().injectNull(0.3)).as((key, value, timeToLive) -> {
+            var set = SetRequest.newBuilder().setKey(key).setValue(value);
+            return (timeToLive == null ? set : set.setTimeToLiveMillis(timeToLive)).build();
+        });
     }
 
-    private static Arbitrary<ExpireOperation> expires() {
-        return Combinators.combine(keys(), timesToLive()).as((key, timeToLive) -> ExpireOperation.newBuilder()
+    private static Arbitrary<DeleteRequest> deletes() {
+        return keys().map(key -> DeleteRequest.newBuilder().setKey(key).build());
+    }
+
+    private static Arbitrary<AppendRequest> appends() {
+        return Combinators.combine(keys(), values())
+                .as((key, value) -> AppendRequest.newBuilder().setKey(key).setValue(value).build());
+    }
+
+    private static Arbitrary<IncrementRequest> increments() {
+        return Combinators.combine(keys(), Arbitraries.of(0L, 1L, -1L, Long.MAX_VALUE, Long.MIN_VALUE))
+                .as((key, amount) -> IncrementRequest.newBuilder().setKey(key).setAmount(amount).build());
+    }
+
+    private static Arbitrary<ExpireRequest> expires() {
+        return Combinators.combine(keys(), timesToLive()).as((key, timeToLive) -> ExpireRequest.newBuilder()
                 .setKey(key)
                 .setTimeToLiveMillis(timeToLive)
                 .build());
@@ -431,15 +432,8 @@ class SemanticsPropertyTest {
     }
 
     private static Arbitrary<Compare> compares() {
-        return Combinators.combine(keys(), conditions()).as((key, condition) -> {
-            var compare = Compare.newBuilder().setKey(key);
-            return switch (condition.getKindCase()) {
-                case EXISTS -> compare.setExists(condition.getExists()).build();
-                case VERSION -> compare.setVersion(condition.getVersion()).build();
-                case VALUE -> compare.setValue(condition.getValue()).build();
-                case KIND_NOT_SET -> throw new AssertionError(condition);
-            };
-        });
+        return Combinators.combine(keys(), conditions())
+                .as((key, condition) -> Compare.newBuilder().setKey(key).setCondition(condition).build());
     }
 
     private static Arbitrary<ByteString> keys() {

@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
-import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -51,10 +51,10 @@ class SessionTableTest {
     @Test
     void aTransactionWhoseComparesFailedStaysFailedForItsRetry() {
         var ifAbsent = Operations.transaction(
-                TransactionOperation.newBuilder()
-                        .addCompares(Compare.newBuilder().setKey(bytes("k")).setExists(false))
-                        .addThenWrites(TransactionWrite.newBuilder()
-                                .setSet(SetOperation.newBuilder().setKey(bytes("k"))))
+                TransactionRequest.newBuilder()
+                        .addCompares(Compare.newBuilder().setKey(bytes("k")).setCondition(Condition.newBuilder().setExists(false)))
+                        .addThenOperations(TransactionOperation.newBuilder()
+                                .setSet(TransactionOperation.Set.newBuilder().setKey(bytes("k"))))
                         .build(),
                 stamp("c", 1, 1));
         state.apply(1, Operations.set(bytes("k"), bytes("1"), null));
@@ -321,10 +321,10 @@ class SessionTableTest {
         var parts = new KeySpan(bytes("ab"), bytes("b"));
         List<List<byte[]>> pairs = List.of(
                 List.of(
-                        Operations.append(bytes("a"), bytes("1"), 0, 9, stamp),
-                        Operations.append(bytes("b"), bytes("1"), 0, 9, stamp)),
-                List.of(Operations.increment(bytes("a"), 1, 0, stamp), Operations.increment(bytes("b"), 1, 0, stamp)),
-                List.of(Operations.expire(bytes("a"), 9, stamp), Operations.expire(bytes("b"), 9, stamp)),
+                        TestOperations.append(bytes("a"), bytes("1"), 0, 9, stamp),
+                        TestOperations.append(bytes("b"), bytes("1"), 0, 9, stamp)),
+                List.of(TestOperations.increment(bytes("a"), 1, 0, stamp), TestOperations.increment(bytes("b"), 1, 0, stamp)),
+                List.of(TestOperations.expire(bytes("a"), 9, stamp), TestOperations.expire(bytes("b"), 9, stamp)),
                 List.of(Operations.delete(bytes("a"), stamp), Operations.delete(bytes("b"), stamp)),
                 List.of(Operations.deleteRange(whole, stamp), Operations.deleteRange(parts, stamp)));
         for (List<byte[]> pair : pairs) {
@@ -453,7 +453,7 @@ class SessionTableTest {
 
     /** A set that returns the previous value. */
     private static byte[] setBack(ByteString value, SessionStamp stamp) {
-        return Operations.set(bytes("k"), value, 0, null, true, stamp);
+        return TestOperations.set(bytes("k"), value, 0, null, true, stamp);
     }
 
     private Outcome apply(byte[] operation) {

@@ -3,20 +3,14 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.AppendOperation;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.DeleteOperation;
-import io.aitta.proto.record.v1.ExpireOperation;
-import io.aitta.proto.record.v1.GetOperation;
-import io.aitta.proto.record.v1.IncrementOperation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
-import io.aitta.proto.record.v1.WriteResult;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResult;
 import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -36,9 +30,7 @@ class TransactionTest {
                         result(true, 1).setNumber(5).build(),
                         result(true, 1).setLength(2).build(),
                         result(true, 1)
-                                .setValue(StoredValue.newBuilder()
-                                        .setValue(bytes("50"))
-                                        .setVersion(1))
+                                .setValue(bytes("50"))
                                 .build(),
                         result(true, 0).build(),
                         result(false, 0).build());
@@ -52,14 +44,13 @@ class TransactionTest {
     @Test
     void aTransactionThatWritesALargeValueAgainAndAgainIsRejectedAsAWhole() {
         state.apply(1, Operations.set(bytes("log"), ByteString.copyFrom(new byte[400_000]), null));
-        var append = TransactionWrite.newBuilder()
-                .setAppend(AppendOperation.newBuilder()
+        var append = TransactionOperation.newBuilder()
+                .setAppend(TransactionOperation.Append.newBuilder()
                         .setKey(bytes("log"))
-                        .setValue(bytes("x"))
-                        .setMaxValueBytes(512 << 10))
+                        .setValue(bytes("x")))
                 .build();
         var rejected = state.apply(
-                        2, transaction(Collections.nCopies(10_000, append).toArray(TransactionWrite[]::new)))
+                        2, transaction(Collections.nCopies(10_000, append).toArray(TransactionOperation[]::new)))
                 .get(0)
                 .getRejected();
         assertThat(rejected.getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
@@ -83,7 +74,7 @@ class TransactionTest {
                         increment("b2", 1),
                         set("text", "z"),
                         increment("text", 1)),
-                Operations.append(bytes("a"), bytes("!"), 0, 10, null));
+                TestOperations.append(bytes("a"), bytes("!"), 0, 10, null));
         assertThat(outcomes.get(1).getRejected().getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
         assertThat(outcomes.get(1).getRejected().getMessage())
                 .startsWith("operation 7 of the then operations: the value is no number");
@@ -96,15 +87,15 @@ class TransactionTest {
 
     @Test
     void theElseOperationsAreNamedAsSuch() {
-        var never = Compare.newBuilder().setKey(bytes("a")).setExists(true);
+        var never = Compare.newBuilder().setKey(bytes("a")).setCondition(Condition.newBuilder().setExists(true));
         var outcome = state.apply(
                         1,
-                        Operations.transaction(
-                                TransactionOperation.newBuilder()
+                        TestOperations.transaction(
+                                10,
+                                TransactionRequest.newBuilder()
                                         .addCompares(never)
-                                        .addElseWrites(append("a", "12345678901"))
-                                        .build(),
-                                null))
+                                        .addElseOperations(append("a", "12345678901"))
+                                        .build()))
                 .get(0);
         assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.VALUE_TOO_LARGE);
         assertThat(outcome.getRejected().getMessage()).startsWith("operation 0 of the else operations: ");
@@ -120,10 +111,7 @@ class TransactionTest {
         assertThat(outcome.getResultsList())
                 .containsExactly(
                         result(true, 1)
-                                .setValue(StoredValue.newBuilder()
-                                        .setValue(bytes("1"))
-                                        .setVersion(1)
-                                        .setExpiresAtMillis(1010))
+                                .setValue(bytes("1")).setRemainingMillis(5)
                                 .build(),
                         result(false, 0).build(),
                         result(true, 1).build(),
@@ -138,11 +126,11 @@ class TransactionTest {
         var outcome = state.apply(
                         1010,
                         Operations.transaction(
-                                TransactionOperation.newBuilder()
+                                TransactionRequest.newBuilder()
                                         .addCompares(Compare.newBuilder()
                                                 .setKey(bytes("n"))
-                                                .setExists(false))
-                                        .addThenWrites(increment("n", 1))
+                                                .setCondition(Condition.newBuilder().setExists(false)))
+                                        .addThenOperations(increment("n", 1))
                                         .build(),
                                 null))
                 .get(0)
@@ -165,58 +153,54 @@ class TransactionTest {
         assertThat(state.read("a")).isEmpty();
     }
 
-    private Outcome apply(long timestampMillis, TransactionWrite... writes) {
+    private Outcome apply(long timestampMillis, TransactionOperation... writes) {
         return state.apply(timestampMillis, transaction(writes)).get(0);
     }
 
-    private static byte[] transaction(TransactionWrite... writes) {
-        return Operations.transaction(
-                TransactionOperation.newBuilder()
-                        .addAllThenWrites(List.of(writes))
-                        .build(),
-                null);
+    private static byte[] transaction(TransactionOperation... writes) {
+        return TestOperations.transaction(
+                512 << 10, TransactionRequest.newBuilder().addAllThenOperations(List.of(writes)).build());
     }
 
-    private static WriteResult.Builder result(boolean existed, long version) {
-        return WriteResult.newBuilder().setExisted(existed).setVersion(version);
+    private static TransactionResult.Builder result(boolean existed, long version) {
+        return TransactionResult.newBuilder().setExisted(existed).setVersion(version);
     }
 
-    private static TransactionWrite set(String key, String value) {
-        return TransactionWrite.newBuilder()
-                .setSet(SetOperation.newBuilder().setKey(bytes(key)).setValue(bytes(value)))
+    private static TransactionOperation set(String key, String value) {
+        return TransactionOperation.newBuilder()
+                .setSet(TransactionOperation.Set.newBuilder().setKey(bytes(key)).setValue(bytes(value)))
                 .build();
     }
 
-    private static TransactionWrite delete(String key) {
-        return TransactionWrite.newBuilder()
-                .setDelete(DeleteOperation.newBuilder().setKey(bytes(key)))
+    private static TransactionOperation delete(String key) {
+        return TransactionOperation.newBuilder()
+                .setDelete(TransactionOperation.Delete.newBuilder().setKey(bytes(key)))
                 .build();
     }
 
-    private static TransactionWrite append(String key, String value) {
-        return TransactionWrite.newBuilder()
-                .setAppend(AppendOperation.newBuilder()
+    private static TransactionOperation append(String key, String value) {
+        return TransactionOperation.newBuilder()
+                .setAppend(TransactionOperation.Append.newBuilder()
                         .setKey(bytes(key))
-                        .setValue(bytes(value))
-                        .setMaxValueBytes(10))
+                        .setValue(bytes(value)))
                 .build();
     }
 
-    private static TransactionWrite increment(String key, long amount) {
-        return TransactionWrite.newBuilder()
-                .setIncrement(IncrementOperation.newBuilder().setKey(bytes(key)).setAmount(amount))
+    private static TransactionOperation increment(String key, long amount) {
+        return TransactionOperation.newBuilder()
+                .setIncrement(TransactionOperation.Increment.newBuilder().setKey(bytes(key)).setAmount(amount))
                 .build();
     }
 
-    private static TransactionWrite expire(String key, long timeToLiveMillis) {
-        return TransactionWrite.newBuilder()
-                .setExpire(ExpireOperation.newBuilder().setKey(bytes(key)).setTimeToLiveMillis(timeToLiveMillis))
+    private static TransactionOperation expire(String key, long timeToLiveMillis) {
+        return TransactionOperation.newBuilder()
+                .setExpire(TransactionOperation.Expire.newBuilder().setKey(bytes(key)).setTimeToLiveMillis(timeToLiveMillis))
                 .build();
     }
 
-    private static TransactionWrite get(String key) {
-        return TransactionWrite.newBuilder()
-                .setGet(GetOperation.newBuilder().setKey(bytes(key)))
+    private static TransactionOperation get(String key) {
+        return TransactionOperation.newBuilder()
+                .setGet(TransactionOperation.Get.newBuilder().setKey(bytes(key)))
                 .build();
     }
 

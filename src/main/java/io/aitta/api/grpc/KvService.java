@@ -86,8 +86,8 @@ record KvService(
         var validator = new RequestValidator(limits);
         var clock = new ExpiryClock(partitions);
         var reads = new Reads(routing, validator, clock);
-        var writes = new Writes(routing, validator, clock);
-        var transactions = new Transactions(routing, validator, clock);
+        var writes = new Writes(routing, validator);
+        var transactions = new Transactions(routing, validator);
         var batches = new BatchService(partitions, routing, validator, clock);
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);

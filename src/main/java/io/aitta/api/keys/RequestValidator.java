@@ -8,8 +8,9 @@ import io.aitta.api.TableNames;
 import io.aitta.common.SizeLimits;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
-import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Session;
@@ -37,8 +38,16 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /** The longest value that the table accepts, in bytes, by its own limit and the node's. */
-    int maxValueBytes(TableRoutes table) {
+    private int maxValueBytes(TableRoutes table) {
         return table.maxValueBytes(limits.valueBytes());
+    }
+
+    /** What the primary must know about the table to run a request. */
+    TableSettings settings(TableRoutes table) {
+        return TableSettings.newBuilder()
+                .setDefaultTimeToLiveMillis(table.defaultTimeToLiveMillis())
+                .setMaxValueBytes(maxValueBytes(table))
+                .build();
     }
 
     void value(ByteString value, String field, TableRoutes table) {
@@ -66,24 +75,17 @@ public record RequestValidator(LimitSettings limits) {
         }
     }
 
-    /** Checks a condition and returns it in the form that operations store. */
-    Condition condition(io.aitta.proto.v1.Condition condition, String field, TableRoutes table) {
-        return switch (condition.getKindCase()) {
-            case EXISTS ->
-                Condition.newBuilder().setExists(condition.getExists()).build();
-            case VERSION ->
-                Condition.newBuilder().setVersion(condition.getVersion()).build();
-            case VALUE -> {
-                value(condition.getValue(), field + ".value", table);
-                yield Condition.newBuilder().setValue(condition.getValue()).build();
-            }
+    void condition(Condition condition, String field, TableRoutes table) {
+        switch (condition.getKindCase()) {
+            case EXISTS, VERSION -> {}
+            case VALUE -> value(condition.getValue(), field + ".value", table);
             case KIND_NOT_SET ->
                 throw ApiException.inField(
                         ErrorReason.BAD_CONDITION,
                         field,
                         "a condition has one of exists, version and value; this one has none, or one that only"
                                 + " a newer release knows");
-        };
+        }
     }
 
     /** @param parts compares and operations together */

@@ -24,8 +24,6 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         WRITE
     }
 
-
-
     /** Reads the arguments. Throws {@link RedisException} if they are wrong; then no key has changed. */
     @FunctionalInterface
     interface Handler {
@@ -53,8 +51,4 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
     List<Integer> keysOf(Request request) {
         return keys.positions(request.size());
     }
-
-
-
-
 }

@@ -19,7 +19,7 @@ final class CommandTable {
     CommandTable() {
         for (var data : DataCommands.all()) {
             var right = data.isRead() ? Right.READ : Right.WRITE;
-            add(data.name(), data.arity(), right, data.keys(), request -> Planner.plan(request, data));
+            add(data.name(), data.arity(), right, data.keys(), request -> CommandPlanner.plan(request, data));
         }
 
         // Scans.

@@ -22,8 +22,8 @@ final class HashScans {
     /** @param value empty if it was not read */
     private record Field(ByteString name, ByteString value) {}
 
-    private static Planner read(Request request, boolean withValues) {
-        return new Planner(request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
+    private static CommandPlanner read(Request request, boolean withValues) {
+        return new CommandPlanner(request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
     }
 
     private static List<Field> fieldsOf(RedisReply reply) {

@@ -31,8 +31,6 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
             }
             return then.apply(replies);
         }
-
-
     }
 
     /**
@@ -40,6 +38,4 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
      * it.
      */
     record Alone(Supplier<CompletionStage<Reply>> work) implements Plan {}
-
-
 }

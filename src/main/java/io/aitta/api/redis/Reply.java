@@ -39,8 +39,6 @@ non-sealed interface Reply extends Plan {
         return to -> to.integer(number);
     }
 
-
-
     static Reply bulk(ByteString bytes) {
         return to -> to.bulk(bytes);
     }

@@ -8,7 +8,7 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.proto.record.v1.RedisTable;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Locale;
@@ -46,23 +46,9 @@ final class Request extends Arguments {
         this.byteCount = count;
     }
 
-
-
     byte[] raw(int position) {
         return arguments.get(position);
     }
-
-
-
-
-
-
-
-
-
-
-
-
 
     /**
      * The table that was selected when the command was planned. Later steps of the command use the same one: the client
@@ -75,9 +61,9 @@ final class Request extends Arguments {
         return table;
     }
 
-    RedisTable tableSettings() {
+    TableSettings tableSettings() {
         var limits = services.limits();
-        return RedisTable.newBuilder()
+        return TableSettings.newBuilder()
                 .setDefaultTimeToLiveMillis(table().defaultTimeToLiveMillis())
                 .setMaxKeyBytes(limits.keyBytes())
                 .setMaxValueBytes(table().maxValueBytes(limits.valueBytes()))
@@ -85,28 +71,6 @@ final class Request extends Arguments {
                 .setIsDefault(client.table.equals(Client.DEFAULT_TABLE))
                 .build();
     }
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
 
     static RedisException crossSlot() {
         return new RedisException("CROSSSLOT Keys in request don't hash to the same slot");
@@ -145,6 +109,4 @@ final class Request extends Arguments {
             throw RedisException.tooLarge("atomic request", MAX_AT_ONCE);
         }
     }
-
-
 }

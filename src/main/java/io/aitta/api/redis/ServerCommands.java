@@ -17,10 +17,6 @@ final class ServerCommands {
 
     private ServerCommands() {}
 
-
-
-
-
     static void requireSize(Request request, int size) {
         if (request.size() != size) {
             throw request.wrongSubcommandArity();

@@ -45,7 +45,7 @@ final class TransactionCommands {
 
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
     static Plan watch(Request request) {
-        var reads = new Planner(request, DataCommands.named("watch"), request.from(1))
+        var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1))
                 .steps().stream()
                 .collect(Collectors.groupingBy(step -> step.partition, LinkedHashMap::new, Collectors.toList()));
         return new Plan.Alone(() -> CompletableFuture.allOf(reads.values().stream()
@@ -140,8 +140,6 @@ final class TransactionCommands {
             return keyed;
         }
 
-
-
         /** @param succeeded called before the reply, unless a watched key has changed or the transaction has failed */
         Plan plan(Runnable succeeded) {
             var request = operation.build();
@@ -171,8 +169,6 @@ final class TransactionCommands {
             }
             return Reply.array(replies);
         }
-
-
 
         private static Reply reply(Plan.Keyed plan, List<RedisReply> ofSteps) {
             try {

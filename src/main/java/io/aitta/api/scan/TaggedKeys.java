@@ -16,9 +16,9 @@ import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
-import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.DeleteOutcome;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.Condition;
+import io.aitta.proto.v1.DeleteResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
@@ -42,7 +42,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
 
     /** The outcome that is assumed for a FAST removal, whose real outcome is not known yet: the key existed. */
     private static final Outcome ORDERED = Outcome.newBuilder()
-            .setDelete(DeleteOutcome.newBuilder().setExisted(true))
+            .setDelete(DeleteResponse.newBuilder().setExisted(true).setApplied(true))
             .build();
 
     /**
@@ -143,9 +143,9 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
             ApiException worst = null;
             for (WriteReply response : done.responses()) {
                 try {
-                    DeleteOutcome outcome =
+                    DeleteResponse outcome =
                             PartitionRequest.outcome(response, ORDERED, call).getDelete();
-                    if (outcome.getExisted() && !outcome.getNotApplied()) {
+                    if (outcome.getExisted() && outcome.getApplied()) {
                         removed++;
                     }
                 } catch (ApiException failed) {

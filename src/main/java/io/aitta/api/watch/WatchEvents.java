@@ -49,13 +49,7 @@ final class WatchEvents {
         if (change.getExpiresAtMillis() != 0) {
             event.setExpiresAtMillis(change.getExpiresAtMillis());
         }
-        for (var field : change.getFieldsList()) {
-            var copy = event.addFieldsBuilder().setName(field.getName());
-            if (field.hasValue()) {
-                copy.setValue(field.getValue());
-            }
-        }
-        return event.build();
+        return event.addAllFields(change.getFieldsList()).build();
     }
 
     private static Event.Kind kind(Change.Kind kind) {

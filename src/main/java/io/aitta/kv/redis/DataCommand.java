@@ -5,7 +5,7 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
-import io.aitta.proto.record.v1.RedisTable;
+import io.aitta.proto.record.v1.TableSettings;
 import java.util.List;
 
 /**
@@ -104,11 +104,11 @@ public final class DataCommand {
     }
 
     /** @throws RedisException if the arguments are wrong, whatever the keys hold */
-    public void check(RedisCommand command, RedisTable table, long nowMillis) {
+    public void check(RedisCommand command, TableSettings table, long nowMillis) {
         prepare(command, table, nowMillis);
     }
 
-    Action prepare(RedisCommand command, RedisTable table, long nowMillis) {
+    Action prepare(RedisCommand command, TableSettings table, long nowMillis) {
         var call = new Invocation(name, command, table, nowMillis);
         if (arity >= 0 ? call.size() != arity : call.size() < -arity) {
             throw call.wrongArity();

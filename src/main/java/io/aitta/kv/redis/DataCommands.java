@@ -15,7 +15,7 @@ import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
-import io.aitta.proto.record.v1.RedisTable;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Collection;
 import java.util.Collections;
@@ -165,7 +165,7 @@ public final class DataCommands {
         return replies.build();
     }
 
-    private static RedisReply run(RedisCommand command, RedisTable table, KeySpace keys) {
+    private static RedisReply run(RedisCommand command, TableSettings table, KeySpace keys) {
         try {
             return find(command).prepare(command, table, keys.nowMillis()).run(keys);
         } catch (RedisException error) {

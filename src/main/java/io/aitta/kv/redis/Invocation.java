@@ -3,22 +3,22 @@ package io.aitta.kv.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.RedisCommand;
-import io.aitta.proto.record.v1.RedisTable;
+import io.aitta.proto.record.v1.TableSettings;
 
 /** A command's arguments, with the settings of its table and the time. Methods throw {@link RedisException}. */
 final class Invocation extends Arguments {
     private final RedisCommand command;
-    private final RedisTable table;
+    private final TableSettings table;
     private final long nowMillis;
 
-    Invocation(String name, RedisCommand command, RedisTable table, long nowMillis) {
+    Invocation(String name, RedisCommand command, TableSettings table, long nowMillis) {
         super(name, command.getArgumentsList());
         this.command = command;
         this.table = table;
         this.nowMillis = nowMillis;
     }
 
-    RedisTable table() {
+    TableSettings table() {
         return table;
     }
 

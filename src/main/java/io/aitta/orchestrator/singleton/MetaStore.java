@@ -13,13 +13,13 @@ import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
-import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -116,17 +116,19 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
      * @param after the topology with the change
      */
     CompletionStage<Written> append(EpochChange change, Topology after) {
-        var transaction = TransactionOperation.newBuilder();
+        var transaction = TransactionRequest.newBuilder();
         long before = change.epoch().value() - 1;
-        var compare = Compare.newBuilder().setKey(ByteString.copyFrom(HEAD));
-        transaction.addCompares(before == 0 ? compare.setExists(false) : compare.setValue(longBytes(before)));
-        transaction.addThenWrites(set(HEAD, longBytes(change.epoch().value())));
+        var head = Condition.newBuilder();
+        transaction.addCompares(Compare.newBuilder()
+                .setKey(ByteString.copyFrom(HEAD))
+                .setCondition(before == 0 ? head.setExists(false) : head.setValue(longBytes(before))));
+        transaction.addThenOperations(set(HEAD, longBytes(change.epoch().value())));
         byte[] record = EpochCodec.encode(change);
-        transaction.addThenWrites(set(epochKey(change.epoch()), ByteString.copyFrom(record)));
+        transaction.addThenOperations(set(epochKey(change.epoch()), ByteString.copyFrom(record)));
         if (change.epoch().value() % SNAPSHOT_EVERY == 0) {
             byte[] snapshot = TopologyCodec.encode(after);
             if (record.length + snapshot.length <= CAPACITY) {
-                transaction.addThenWrites(set(snapshotKey(change.epoch()), ByteString.copyFrom(snapshot)));
+                transaction.addThenOperations(set(snapshotKey(change.epoch()), ByteString.copyFrom(snapshot)));
             }
         }
         byte[] operation =
@@ -280,9 +282,9 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         return String.valueOf(cause.getMessage() != null ? cause.getMessage() : cause);
     }
 
-    private static TransactionWrite set(byte[] key, ByteString value) {
-        return TransactionWrite.newBuilder()
-                .setSet(SetOperation.newBuilder()
+    private static TransactionOperation set(byte[] key, ByteString value) {
+        return TransactionOperation.newBuilder()
+                .setSet(TransactionOperation.Set.newBuilder()
                         .setKey(ByteString.copyFrom(key))
                         .setValue(value))
                 .build();

@@ -225,8 +225,6 @@ return gets.stream().map(get -> Queries.serve(get, reader, nowMillis)).toList();
         }
     }
 
-
-
     @Override
     public View view() {
         return changing("begin a view", () -> {

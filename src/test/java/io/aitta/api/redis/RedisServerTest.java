@@ -11,10 +11,10 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.SetOperation;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.Topology;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -231,7 +231,7 @@ class RedisServerTest {
             keys.forEach(key -> open.partitions.apply(
                     table,
                     Operation.newBuilder()
-                            .setSet(SetOperation.newBuilder()
+                            .setSet(SetRequest.newBuilder()
                                     .setKey(ByteString.copyFromUtf8(key))
                                     .setValue(next))
                             .build()));

@@ -7,14 +7,14 @@ import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.UnaskedPartitions;
-import io.aitta.proto.record.v1.Compare;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionOutcome;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.TransactionResponse;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -138,20 +138,20 @@ final class FakeMeta extends UnaskedPartitions {
     }
 
     private WriteReply apply(byte[] operation) {
-        TransactionOperation transaction;
+        TransactionRequest transaction;
         try {
             transaction = Operation.parseFrom(operation).getTransaction();
         } catch (InvalidProtocolBufferException e) {
             throw new IllegalArgumentException(e);
         }
         boolean holds = transaction.getComparesList().stream().allMatch(this::holds);
-        var writes = holds ? transaction.getThenWritesList() : transaction.getElseWritesList();
-        for (TransactionWrite write : writes) {
+        var writes = holds ? transaction.getThenOperationsList() : transaction.getElseOperationsList();
+        for (TransactionOperation write : writes) {
             data.put(write.getSet().getKey(), write.getSet().getValue());
         }
         return new WriteReply.Done(
                 Outcome.newBuilder()
-                        .setTransaction(TransactionOutcome.newBuilder().setSucceeded(holds))
+                        .setTransaction(TransactionResponse.newBuilder().setSucceeded(holds))
                         .build()
                         .toByteArray(),
                 0);
@@ -159,9 +159,10 @@ final class FakeMeta extends UnaskedPartitions {
 
     private boolean holds(Compare compare) {
         ByteString value = data.get(compare.getKey());
-        return switch (compare.getExpectedCase()) {
-            case EXISTS -> (value != null) == compare.getExists();
-            case VALUE -> compare.getValue().equals(value);
+        var condition = compare.getCondition();
+        return switch (condition.getKindCase()) {
+            case EXISTS -> (value != null) == condition.getExists();
+            case VALUE -> condition.getValue().equals(value);
             default -> throw new IllegalArgumentException("not needed here: " + compare);
         };
     }

@@ -8,7 +8,6 @@ import java.util.List;
 
 /** The real {@link Proposer}, apart from the one rule that a planted bug breaks. */
 final class FaultyProposer extends Proposer {
-
     private final LocalReplica local;
     private final ShellBug planted;
 
@@ -62,7 +61,8 @@ final class FaultyProposer extends Proposer {
 
     private static boolean isFailedCondition(byte[] outcome) {
         try {
-            return Outcome.parseFrom(outcome).getSet().getNotApplied();
+            var parsed = Outcome.parseFrom(outcome);
+            return parsed.hasSet() && !parsed.getSet().getApplied();
         } catch (InvalidProtocolBufferException e) {
             throw new AssertionError(e);
         }

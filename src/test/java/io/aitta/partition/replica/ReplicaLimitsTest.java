@@ -7,6 +7,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.LiveFiles;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.Operations;
+import io.aitta.kv.TestOperations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -120,7 +121,7 @@ class ReplicaLimitsTest extends LiveGroup {
         var node = nodes.get(0);
         int before = 200_000;
         node.write(P, "k", new byte[before]);
-        var append = Operations.append(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("+"), 0, 512 << 10, null);
+        var append = TestOperations.append(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("+"), 0, 512 << 10, null);
         var responses = new CopyOnWriteArrayList<WriteReply>();
         node.router.writeAll(
                 P,
@@ -151,7 +152,7 @@ class ReplicaLimitsTest extends LiveGroup {
             operations.add(
                     delete
                             ? Operations.delete(key, null, true, null)
-                            : Operations.set(key, ByteString.copyFromUtf8("new"), 0, null, true, null));
+                            : TestOperations.set(key, ByteString.copyFromUtf8("new"), 0, null, true, null));
         }
         var responses = new ConcurrentHashMap<Integer, WriteReply>();
         node.router.writeAll(

@@ -6,13 +6,14 @@ import io.aitta.common.SizeLimits;
 import io.aitta.history.Operation;
 import io.aitta.history.Response;
 import io.aitta.kv.Operations;
+import io.aitta.kv.TestOperations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
-import io.aitta.proto.record.v1.Condition;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -138,11 +139,11 @@ final class ShellClient {
             if (world.random.nextInt(3) == 0) {
                 key = key.concat(ByteString.copyFromUtf8("-number"));
                 calls.add(begin(new Operation.Increment(key.toStringUtf8(), 1)));
-                operations.add(Operations.increment(key, 1, 0, null));
+                operations.add(TestOperations.increment(key, 1, 0, null));
             } else if (world.random.nextInt(2) == 0) {
                 // A condition that always fails writes nothing, and reports the value: it must be a strong read.
                 calls.add(begin(new Operation.Get(key.toStringUtf8())));
-                operations.add(Operations.set(key, ByteString.EMPTY, 0, NEVER_HOLDS, true, null));
+                operations.add(TestOperations.set(key, ByteString.EMPTY, 0, NEVER_HOLDS, true, null));
             } else {
                 String value = name + "-" + ++lastValue;
                 calls.add(begin(Operation.set(key.toStringUtf8(), value)));
@@ -175,7 +176,7 @@ final class ShellClient {
         try {
             var outcome = Outcome.parseFrom(done.outcome());
             var set = outcome.getSet();
-            if (set.getNotApplied()) {
+            if (outcome.hasSet() && !set.getApplied()) {
                 return set.hasPrevious()
                         ? Response.value(nameOf(set.getPrevious().getValue().toByteArray()))
                         : Response.absent();

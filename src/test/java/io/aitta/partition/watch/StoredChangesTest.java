@@ -7,10 +7,10 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.FakeStore;
-import io.aitta.proto.record.v1.DeleteOperation;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.SetOperation;
+import io.aitta.proto.v1.DeleteRequest;
+import io.aitta.proto.v1.SetRequest;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -82,8 +82,8 @@ class StoredChangesTest {
                     .setTo(ByteString.copyFromUtf8("b2")));
         }
         return kind < 5
-                ? operation.setDelete(DeleteOperation.newBuilder().setKey(key))
-                : operation.setSet(SetOperation.newBuilder()
+                ? operation.setDelete(DeleteRequest.newBuilder().setKey(key))
+                : operation.setSet(SetRequest.newBuilder()
                         .setKey(key)
                         .setValue(ByteString.copyFromUtf8("v" + random.nextInt())));
     }

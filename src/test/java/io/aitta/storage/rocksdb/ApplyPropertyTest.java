@@ -9,16 +9,16 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.TestOperations;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.proto.record.v1.Compare;
-import io.aitta.proto.record.v1.Condition;
-import io.aitta.proto.record.v1.DeleteOperation;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
-import io.aitta.proto.record.v1.SetOperation;
-import io.aitta.proto.record.v1.TransactionOperation;
-import io.aitta.proto.record.v1.TransactionWrite;
+import io.aitta.proto.v1.Compare;
+import io.aitta.proto.v1.DeleteRequest;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.SetRequest;
+import io.aitta.proto.v1.TransactionOperation;
+import io.aitta.proto.v1.TransactionRequest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -277,11 +277,13 @@ class ApplyPropertyTest {
                 var parsed = io.aitta.proto.record.v1.Operation.parseFrom(operation.bytes);
                 var outcome = Outcome.newBuilder();
                 if (parsed.hasSet()) {
-                    set(parsed.getSet(), ++revision);
-                    outcome.getSetBuilder().setVersion(revision);
+                    var set = parsed.getSet();
+                    set(set.getKey(), set.getValue(), set.getTimeToLiveMillis(), ++revision);
+                    outcome.getSetBuilder().setApplied(true).setVersion(revision);
                 } else if (parsed.hasDelete()) {
                     revision++;
                     outcome.getDeleteBuilder()
+                            .setApplied(true)
                             .setExisted(cells.remove(parsed.getDelete().getKey()) != null);
                 } else {
                     apply(parsed.getTransaction(), outcome);
@@ -292,19 +294,20 @@ class ApplyPropertyTest {
             }
         }
 
-        private void apply(TransactionOperation transaction, Outcome.Builder outcome) {
+        private void apply(TransactionRequest transaction, Outcome.Builder outcome) {
             boolean holds = transaction.getComparesList().stream().allMatch(this::holds);
-            var chosen = holds ? transaction.getThenWritesList() : transaction.getElseWritesList();
+            var chosen = holds ? transaction.getThenOperationsList() : transaction.getElseOperationsList();
             outcome.getTransactionBuilder().setSucceeded(holds);
             if (!chosen.isEmpty()) {
                 outcome.getTransactionBuilder().setVersion(++revision);
             }
-            for (TransactionWrite write : chosen) {
+            for (TransactionOperation write : chosen) {
                 var result = outcome.getTransactionBuilder().addResultsBuilder();
                 if (write.hasSet()) {
                     result.setExisted(cells.containsKey(write.getSet().getKey()))
                             .setVersion(revision);
-                    set(write.getSet(), revision);
+                    var set = write.getSet();
+                    set(set.getKey(), set.getValue(), set.getTimeToLiveMillis(), revision);
                 } else {
                     result.setExisted(cells.remove(write.getDelete().getKey()) != null);
                 }
@@ -313,17 +316,17 @@ class ApplyPropertyTest {
 
         private boolean holds(Compare compare) {
             var cell = cells.get(compare.getKey());
-            return switch (compare.getExpectedCase()) {
-                case EXISTS -> compare.getExists() == (cell != null);
-                case VERSION -> compare.getVersion() == (cell == null ? 0 : cell.version);
-                case VALUE -> cell != null && cell.value.equals(compare.getValue());
-                case EXPECTED_NOT_SET -> throw new AssertionError();
+            var condition = compare.getCondition();
+            return switch (condition.getKindCase()) {
+                case EXISTS -> condition.getExists() == (cell != null);
+                case VERSION -> condition.getVersion() == (cell == null ? 0 : cell.version);
+                case VALUE -> cell != null && cell.value.equals(condition.getValue());
+                case KIND_NOT_SET -> throw new AssertionError();
             };
         }
 
-        private void set(SetOperation set, long version) {
-            long timeToLive = set.getTimeToLiveMillis();
-            cells.put(set.getKey(), new Cell(set.getValue(), version, timeToLive == 0 ? 0 : now + timeToLive));
+        private void set(ByteString key, ByteString value, long timeToLive, long version) {
+            cells.put(key, new Cell(value, version, timeToLive == 0 ? 0 : now + timeToLive));
         }
     }
 
@@ -362,7 +365,7 @@ class ApplyPropertyTest {
     private Arbitrary<io.aitta.proto.record.v1.Operation> ofOtherKinds() {
         var keys = Arbitraries.of(KEYS);
         var times = Arbitraries.longs().between(0, 20);
-        var conditions = compares().map(ApplyPropertyTest::condition);
+        var conditions = compares().map(Compare::getCondition);
         var values = Arbitraries.of("", "7", "x").map(ApplyPropertyTest::utf8);
         var names = Arbitraries.of("", "f", "g").map(ApplyPropertyTest::utf8);
         var field = Combinators.combine(names, values)
@@ -371,7 +374,7 @@ class ApplyPropertyTest {
         return Arbitraries.oneOf(
                         Combinators.combine(keys, field.list().ofMinSize(1).ofMaxSize(3), times)
                                 .as((key, fields, time) -> encoded(operation -> operation
-                                        .getHashSetBuilder()
+                                        .getSetFieldsBuilder()
                                         .setKey(key)
                                         .addAllFields(fields)
                                         .setTimeToLiveMillis(time))),
@@ -382,14 +385,14 @@ class ApplyPropertyTest {
                                         keep ? Commands.write("copy", key, to, "REPLACE") : Commands.write("rename", key, to)),
                         Combinators.combine(keys, values, times, conditions, Arbitraries.of(true, false))
                                 .as((key, value, time, condition, previous) ->
-                                        Operations.set(key, value, time, condition, previous, null)),
+                                        TestOperations.set(key, value, time, condition, previous, null)),
                         Combinators.combine(keys, conditions, Arbitraries.of(true, false))
                                 .as((key, condition, previous) -> Operations.delete(key, condition, previous, null)),
                         Combinators.combine(keys, values, times)
-                                .as((key, value, time) -> Operations.append(key, value, time, 3, null)),
+                                .as((key, value, time) -> TestOperations.append(key, value, time, 3, null)),
                         Combinators.combine(keys, Arbitraries.of(1L, -5L, Long.MAX_VALUE), times)
-                                .as((key, amount, time) -> Operations.increment(key, amount, time, null)),
-                        Combinators.combine(keys, times).as((key, time) -> Operations.expire(key, time, null)),
+                                .as((key, amount, time) -> TestOperations.increment(key, amount, time, null)),
+                        Combinators.combine(keys, times).as((key, time) -> TestOperations.expire(key, time, null)),
                         Combinators.combine(keys, keys)
                                 .as((from, to) -> Operations.deleteRange(new KeySpan(from, to), null)),
                         Arbitraries.integers().between(1, 4).map(Operations::removeExpired))
@@ -400,16 +403,6 @@ class ApplyPropertyTest {
         var operation = io.aitta.proto.record.v1.Operation.newBuilder();
         what.accept(operation);
         return Operations.encode(operation, null);
-    }
-
-    private static Condition condition(Compare compare) {
-        var condition = Condition.newBuilder();
-        return switch (compare.getExpectedCase()) {
-            case EXISTS -> condition.setExists(compare.getExists()).build();
-            case VERSION -> condition.setVersion(compare.getVersion()).build();
-            case VALUE -> condition.setValue(compare.getValue()).build();
-            case EXPECTED_NOT_SET -> throw new AssertionError();
-        };
     }
 
     private static io.aitta.proto.record.v1.Operation parse(byte[] operation) {
@@ -437,36 +430,38 @@ class ApplyPropertyTest {
                                 writes().list().ofMaxSize(3),
                                 writes().list().ofMaxSize(2))
                         .as((compares, thenWrites, elseWrites) -> operation.toBuilder()
-                                .setTransaction(TransactionOperation.newBuilder()
+                                .setTransaction(TransactionRequest.newBuilder()
                                         .addAllCompares(compares)
-                                        .addAllThenWrites(thenWrites)
-                                        .addAllElseWrites(elseWrites))
+                                        .addAllThenOperations(thenWrites)
+                                        .addAllElseOperations(elseWrites))
                                 .build()));
     }
 
-    private Arbitrary<SetOperation> sets() {
+    private Arbitrary<SetRequest> sets() {
         return Combinators.combine(
                         Arbitraries.of(KEYS),
                         Arbitraries.of("", "x", "y"),
                         Arbitraries.longs().between(0, 20))
-                .as((key, value, timeToLive) -> SetOperation.newBuilder()
+                .as((key, value, timeToLive) -> SetRequest.newBuilder()
                         .setKey(key)
                         .setValue(utf8(value))
                         .setTimeToLiveMillis(timeToLive)
                         .build());
     }
 
-    private Arbitrary<DeleteOperation> deletes() {
+    private Arbitrary<DeleteRequest> deletes() {
         return Arbitraries.of(KEYS)
-                .map(key -> DeleteOperation.newBuilder().setKey(key).build());
+                .map(key -> DeleteRequest.newBuilder().setKey(key).build());
     }
 
-    private Arbitrary<TransactionWrite> writes() {
+    private Arbitrary<TransactionOperation> writes() {
         return Arbitraries.oneOf(
-                sets().map(set -> TransactionWrite.newBuilder().setSet(set).build()),
+                sets().map(set -> TransactionOperation.newBuilder()
+                        .setSet(TransactionOperation.Set.newBuilder().setKey(set.getKey()).setValue(set.getValue()).setTimeToLiveMillis(set.getTimeToLiveMillis()))
+                        .build()),
                 deletes()
                         .map(delete ->
-                                TransactionWrite.newBuilder().setDelete(delete).build()));
+                                TransactionOperation.newBuilder().setDelete(TransactionOperation.Delete.newBuilder().setKey(delete.getKey())).build()));
     }
 
     private Arbitrary<Compare> compares() {
@@ -474,12 +469,14 @@ class ApplyPropertyTest {
                 Combinators.combine(Arbitraries.of(KEYS), Arbitraries.integers().between(0, 6));
         return compare.as((key, kind) -> {
             var expecting = Compare.newBuilder().setKey(key);
-            return switch (kind) {
-                case 0 -> expecting.setExists(true).build();
-                case 1 -> expecting.setExists(false).build();
-                case 2 -> expecting.setValue(utf8("x")).build();
-                default -> expecting.setVersion(kind - 3L).build();
-            };
+            var condition = expecting.getConditionBuilder();
+            switch (kind) {
+                case 0 -> condition.setExists(true);
+                case 1 -> condition.setExists(false);
+                case 2 -> condition.setValue(utf8("x"));
+                default -> condition.setVersion(kind - 3L);
+            }
+            return expecting.build();
         });
     }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
-import io.aitta.kv.Operations;
+import io.aitta.kv.TestOperations;
 import io.aitta.partition.replica.FakeStore;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ class CorruptionTest {
 
     @Test
     void byAWriteThatReadsTheOldValue() {
-        assertFoundBy(replica -> Writes.apply(replica, Operations.increment(Writes.utf8("key 50"), 1, 0, null)));
+        assertFoundBy(replica -> Writes.apply(replica, TestOperations.increment(Writes.utf8("key 50"), 1, 0, null)));
     }
 
     @Test

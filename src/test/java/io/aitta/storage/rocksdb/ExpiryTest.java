@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.TestOperations;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 import java.nio.file.Path;
@@ -136,7 +137,7 @@ class ExpiryTest {
                     1000 + i,
                     i == 0
                             ? Writes.set("renewed by expire", "v")
-                            : Operations.expire(utf8("renewed by expire"), 500, null));
+                            : TestOperations.expire(utf8("renewed by expire"), 500, null));
         }
         set(1100, "deleted", 500);
         apply(1100, Writes.delete("deleted"));

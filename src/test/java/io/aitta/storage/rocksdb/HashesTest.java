@@ -14,11 +14,11 @@ import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.Replies;
-import io.aitta.proto.record.v1.HashField;
-import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.SetFieldsRequest;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -131,12 +131,12 @@ class HashesTest {
 
     @Test
     void anExpiredHashIsRemovedWithItsFields() {
-        var set = HashSetOperation.newBuilder()
+        var set = SetFieldsRequest.newBuilder()
                 .setKey(utf8("h"))
                 .addFields(field("f", "1"))
                 .setTimeToLiveMillis(10);
         Entries.apply(
-                replica, 1000, List.of(Operations.encode(Operation.newBuilder().setHashSet(set), null)));
+                replica, 1000, List.of(Operations.encode(Operation.newBuilder().setSetFields(set), null)));
         assertThat(replica.get(Writes.gets("h"), 1009).get(0).hasValue()).isTrue();
         assertThat(replica.get(Writes.gets("h"), 1010).get(0).hasValue()).isFalse();
         assertThat(fields()).containsOnlyKeys("h");
@@ -211,9 +211,9 @@ class HashesTest {
     }
 
     private static byte[] hash(String key, Map<String, String> fields) {
-        var set = HashSetOperation.newBuilder().setKey(utf8(key));
+        var set = SetFieldsRequest.newBuilder().setKey(utf8(key));
         fields.forEach((name, value) -> set.addFields(field(name, value)));
-        return Operations.encode(Operation.newBuilder().setHashSet(set), null);
+        return Operations.encode(Operation.newBuilder().setSetFields(set), null);
     }
 
     private static HashField field(String name, String value) {

@@ -9,9 +9,9 @@ import io.aitta.kv.Commands;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.Replies;
-import io.aitta.proto.record.v1.HashField;
-import io.aitta.proto.record.v1.HashSetOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.SetFieldsRequest;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashSet;
@@ -57,7 +57,7 @@ class ReadCostTest {
     @Test
     void newFieldsAreSetWithoutLookingAtThem() throws RocksDBException {
         var outcome = Writes.apply(replica, hash("a", "past", 50)).get(0);
-        assertThat(outcome.hasHashSet()).isTrue();
+        assertThat(outcome.hasSetFields()).isTrue();
         assertThat(replica.get(Writes.gets("a"), 1).get(0).getValue().getFields()).isEqualTo(1 + 50);
         assertThat(removedRowsLookedAt()).isZero();
     }
@@ -108,10 +108,10 @@ class ReadCostTest {
     }
 
     private static byte[] hash(String key, String names, int fields) {
-        var set = HashSetOperation.newBuilder().setKey(utf8(key));
+        var set = SetFieldsRequest.newBuilder().setKey(utf8(key));
         for (int i = 0; i < fields; i++) {
             set.addFields(HashField.newBuilder().setName(utf8(names + i)).setValue(utf8("v")));
         }
-        return Operations.encode(Operation.newBuilder().setHashSet(set), null);
+        return Operations.encode(Operation.newBuilder().setSetFields(set), null);
     }
 }

@@ -7,9 +7,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
-import io.aitta.proto.record.v1.HashField;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.SessionStamp;
+import io.aitta.proto.v1.HashField;
 import io.aitta.raft.Membership;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -32,7 +32,7 @@ class RowBytesTest {
             write(store.replica(new PartitionId("tab", 3, 4)));
         }
         String session =
-                "08e807" + "1001" + "1a0f" + "0802" + "1001" + "1d" + "0be85958" + "2204" + "0a020802" + "20ac02";
+                "08e807" + "1001" + "1a11" + "0802" + "1001" + "1d" + "0be85958" + "2206" + "0a0410021801" + "20ac02";
         assertThat(rowsOnDisk())
                 .containsExactly(
                         // format 3, next data id 2, tab@3/4 has data id 1
@@ -58,7 +58,7 @@ class RowBytesTest {
                                 "0000000101" + "00000000" + "05" + "0000000000000002",
                                 "0805" + "10e807" + "1a0d" + "0801" + "12016b" + "1a0176" + "2001" + "28a408" + "1a0a"
                                         + "0801" + "12016a" + "1a0177" + "2002" + "1a11" + "0806" + "120168" + "2003"
-                                        + "3a06" + "0a0166" + "120176" + "4001" + "221e" + "0a0163" + "2219" + session
+                                        + "3a06" + "0a0166" + "120176" + "4001" + "2220" + "0a0163" + "221b" + session
                                         + "2803"));
     }
 
@@ -82,7 +82,7 @@ class RowBytesTest {
 
     private static void write(ReplicaStore replica) {
         var hash = Operation.newBuilder();
-        hash.getHashSetBuilder()
+        hash.getSetFieldsBuilder()
                 .setKey(utf8("h"))
                 .addFields(HashField.newBuilder().setName(utf8("f")).setValue(utf8("v")));
         replica.skip(1, 5, Membership.ofVoters(new NodeId("n1")));

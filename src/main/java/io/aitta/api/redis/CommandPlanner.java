@@ -10,7 +10,7 @@ import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
-import io.aitta.proto.record.v1.RedisTable;
+import io.aitta.proto.record.v1.TableSettings;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,13 +22,13 @@ import java.util.stream.IntStream;
  * Plans any {@link DataCommand}: divides it among the partitions of its keys, asks for the further parts of a large
  * reply, and merges the replies. It goes by the command's registration alone. Used for one request.
  */
-final class Planner {
+final class CommandPlanner {
     /** The maximum number of keys in a step. The changes of more keys could be too many for one log entry. */
     private static final int MAX_KEYS_TOGETHER = 16_384;
 
     private final Request request;
     private final DataCommand command;
-    private final RedisTable table;
+    private final TableSettings table;
     private final RedisCommand whole;
 
     private final List<RedisReply> parts = new ArrayList<>(1);
@@ -39,7 +39,7 @@ final class Planner {
      * @param arguments those after the command's name, with the keys at the same positions as in the request
      * @throws RedisException if they are wrong
      */
-    Planner(Request request, DataCommand command, List<ByteString> arguments) {
+    CommandPlanner(Request request, DataCommand command, List<ByteString> arguments) {
         this.request = request;
         this.command = command;
         table = request.tableSettings();
@@ -48,7 +48,7 @@ final class Planner {
     }
 
     static Plan plan(Request request, DataCommand command) {
-        return new Planner(request, command, request.from(1)).plan(Reply::value);
+        return new CommandPlanner(request, command, request.from(1)).plan(Reply::value);
     }
 
     /** @param toReply gets the merged reply, unless that is an error */

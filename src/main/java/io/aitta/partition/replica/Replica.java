@@ -1,4 +1,5 @@
 package io.aitta.partition.replica;
+import java.util.OptionalLong;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -298,6 +299,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** The number of batches that were sent to this log. */
     private long proposed;
 
+    /** The turn of the next batch, once it waits for one. It is not postponed, or busy partitions could starve this one. */
+    private OptionalLong pacedUntilNanos = OptionalLong.empty();
+
     /** Whether the log was asked to renew the lease. */
     private boolean leaseWanted;
 
@@ -415,17 +419,18 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         long now = local.nowNanos();
         var throttle = local.throttle;
         // Changes of the topology are small, and may be what relieves the store.
-        long paceNanos = id.equals(PartitionId.META)
-                ? 0
-                : replicaContext.replicas().pacer().delayNanos(now);
-        long pauseNanos = Math.max(paceNanos, throttle.nextBatchAtNanos(now) - now);
+        if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
+            pacedUntilNanos = OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
+        }
+        long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, throttle.nextBatchAtNanos(now) - now);
         if (pauseNanos > 0) {
             if (!timers.isTimerActive(Signal.NEXT_BATCH)) {
                 timers.startSingleTimer(Signal.NEXT_BATCH, Duration.ofNanos(pauseNanos));
             }
             return;
         }
-        var batch = writes.takeBatch(
+        pacedUntilNanos = OptionalLong.empty();
+var batch = writes.takeBatch(
                 throttle.mostOperations(writes.count(), replicaContext.limits().batchOperations()),
                 now,
                 Replica::rejectLate);

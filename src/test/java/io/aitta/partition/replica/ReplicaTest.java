@@ -1,4 +1,5 @@
 package io.aitta.partition.replica;
+import io.aitta.Await;
 
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static io.aitta.partition.replica.FakeStore.key;
@@ -196,6 +197,19 @@ class ReplicaTest {
         assertThat(Duration.ofNanos(System.nanoTime() - before))
                 .as("1 MiB at 4 MiB/s")
                 .isGreaterThanOrEqualTo(Duration.ofMillis(250));
+    }
+
+    @Test
+    void aBatchThatWaitsForItsTurnIsNotPostponedByOtherPartitions() {
+        becomes(Statuses.primary(N1, 1));
+        replicas.pacer().setBacklog(1);
+        replicas.pacer().proposed(4 << 20, replicas.clock().nanos());
+        write(1, false);
+        Await.until("the write waits", () -> replicas.get(PARTITION).queuedWrites() > 0);
+
+        replicas.pacer().proposed(1 << 30, replicas.clock().nanos());
+
+        assertThat(proposed()).containsExactly("1/0");
     }
 
     @Test

@@ -31,12 +31,26 @@ public sealed interface BinlogEvent {
      */
     record VoteLost(NodeId primary, Term term, LogIndex acknowledged, boolean hasSnapshot) implements BinlogEvent {}
 
+    /** An event with at least one entry. */
+    sealed interface WithEntries extends BinlogEvent {
+        List<Entry> entries();
+    }
+
     /** Consecutive entries. They replace everything in the log from the index of the first one on. */
-    record Appended(List<Entry> entries) implements BinlogEvent {}
+    record Appended(List<Entry> entries) implements WithEntries {}
 
     /** The store has everything up to {@code index} on disk. The log forgets the entries before {@code keepFrom}. */
     record CheckpointTaken(LogIndex index, Term term, LogIndex keepFrom) implements BinlogEvent {}
 
     /** The store was replaced by another replica's state as of {@code index}. */
     record SnapshotInstalled(LogIndex index, Term term, Membership membership) implements BinlogEvent {}
+
+    /**
+     * Consecutive committed entries up to a snapshot that is being fetched. They are retained for watches and
+     * incremental backups. The protocol ignores this event.
+     */
+    record HistoryFetched(List<Entry> entries) implements WithEntries {}
+
+    /** The entries up to {@code to} are no longer retained for watches. The protocol ignores this event. */
+    record HistoryTrimmed(LogIndex to, long nowMillis) implements BinlogEvent {}
 }

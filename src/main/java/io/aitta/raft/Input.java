@@ -72,8 +72,13 @@ public sealed interface Input {
      * The store has everything up to {@code index} on disk.
      *
      * @param term the term of the entry at that index; it shows whether a snapshot has replaced the store since
+     * @param expiredTo entries up to this one need not stay in the log, even if {@link RaftConfig#keepBytes} allows it
      */
-    record StoreFlushed(LogIndex index, Term term) implements Input {}
+    record StoreFlushed(LogIndex index, Term term, LogIndex expiredTo) implements Input {
+        public StoreFlushed(LogIndex index, Term term) {
+            this(index, term, LogIndex.ZERO);
+        }
+    }
 
     /** One step of membership: never more than one voter comes or goes at a time. */
     sealed interface Change {

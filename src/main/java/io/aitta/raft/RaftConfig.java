@@ -18,7 +18,7 @@ import io.aitta.common.SizeLimits;
  * @param maxInFlight maximum number of in-flight messages to a peer
  * @param maxUncommitted maximum number of uncommitted entries
  * @param residentBytes bytes of committed entries kept in memory for peers that lag behind
- * @param keepBytes bytes of entries before a checkpoint that stay in the binlog
+ * @param keepBytes bytes of entries before a checkpoint that stay in the log, for peers that lag behind more
  */
 public record RaftConfig(
         long leaseNanos,

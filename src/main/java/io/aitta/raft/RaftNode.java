@@ -821,12 +821,13 @@ public final class RaftNode {
         boolean isNew = index.isAfter(state.checkpoint());
         boolean isApplied =
                 !index.isAfter(commit) && log.covers(index) && log.termAt(index).equals(flushed.term());
-        if (!isApplied || !isNew && !mayHoldEntries) {
+        var expiredTo = LogIndex.min(flushed.expiredTo(), index);
+        if (!isApplied || !isNew && !mayHoldEntries && !expiredTo.isAfter(log.base())) {
             return;
         }
         var held = primary == null ? Optional.<LogIndex>empty() : primary.heldFrom(now);
         mayHoldEntries = held.isPresent();
-        var usual = log.keepFrom(index, config.keepBytes());
+        var usual = LogIndex.max(log.keepFrom(index, config.keepBytes()), expiredTo.next());
         var keepFrom = LogIndex.min(held.orElse(usual), usual);
         if (isNew || keepFrom.isAfter(log.base().next())) {
             ready.events().add(new BinlogEvent.CheckpointTaken(index, flushed.term(), keepFrom));

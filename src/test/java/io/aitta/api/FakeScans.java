@@ -5,6 +5,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
+import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -50,6 +51,8 @@ public final class FakeScans {
     public final TreeMap<Long, StoredChanges> changed = new TreeMap<>();
 
     public long changesAfter;
+
+    public boolean forgetsAfterFirstPage;
     public int changesAsked;
     public long term = 2;
 
@@ -153,7 +156,7 @@ public final class FakeScans {
     /** Returns the changes up to log index 7, one entry per page. */
     public synchronized CompletionStage<ChangesReply> changes(long afterIndex, String snapshot) {
         changesAsked++;
-        if (afterIndex < changesAfter) {
+        if (afterIndex < changesAfter || forgetsAfterFirstPage && !snapshot.isEmpty()) {
             return CompletableFuture.completedFuture(new ChangesReply.Forgotten());
         }
         var entry = changed.ceilingEntry(afterIndex + 1);
@@ -165,11 +168,11 @@ public final class FakeScans {
             snapshots.remove(at);
         }
         var entries = entry == null
-                ? List.<ReplicaStore.Changed>of()
-                : List.of(new ReplicaStore.Changed(entry.getKey(), entry.getValue()));
+                ? List.<ChangeLog.Changed>of()
+                : List.of(new ChangeLog.Changed(entry.getKey(), entry.getValue()));
         long to = more ? entry.getKey() : Math.max(afterIndex, 7);
         return CompletableFuture.completedFuture(
-                new ChangesReply.Page(new ReplicaStore.Changes(entries, to), more ? at : "", 7, term, 1_000));
+                new ChangesReply.Page(new ChangeLog.Changes(entries, to), more ? at : "", 7, term, 1_000));
     }
 
     private TreeMap<ByteString, Value> rows(int partition) {

@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -162,19 +163,20 @@ class ChangeFeedTest extends SingleNodeFixture {
     }
 
     @Test
+    @Tag("slow")
     void an_expired_token_fails_the_feed_with_the_oldest_valid_one() throws Exception {
         restartVersions();
         ByteString token;
         try (var feed = watch(WatchTarget.table())) {
             token = feed.token();
         }
-        // More than aitta.watch.keep-bytes.
+        // More than aitta.replication.keep-bytes.
         int writes = 40;
         for (int i = 0; i < writes; i++) {
             set("k" + i, "x".repeat(500_000));
         }
         var failure = new AtomicReference<AittaException.Rejected>();
-        // The node trims old changes in the background.
+        // The node removes old entries at its next checkpoint.
         Eventually.holds(() -> {
             try (var late = table.watch(WatchTarget.table(), token)) {
                 assertThatThrownBy(late::take).isInstanceOfSatisfying(AittaException.Rejected.class, failure::set);

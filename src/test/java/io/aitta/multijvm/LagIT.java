@@ -33,7 +33,8 @@ class LagIT {
                         .with(
                                 "aitta.table.default-partitions=4",
                                 "aitta.store.checkpoint-interval=2 s",
-                                "aitta.replication.keep-bytes=48 MiB"))
+                                "aitta.replication.keep-bytes=48 MiB",
+                                "aitta.replication.catch-up-bytes=48 MiB"))
                 .start();
         try (var load = Load.on(cluster, "default", stage.random())) {
             assertThat(snapshotsAfterMissing(100, "all partitions", cluster, load))

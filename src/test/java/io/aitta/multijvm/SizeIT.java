@@ -65,7 +65,7 @@ class SizeIT {
                         "aitta.store.checkpoint-interval=1 h",
                         "aitta.store.block-cache=16 MiB",
                         "aitta.store.write-buffer=16 MiB",
-                        "aitta.replication.keep-bytes=1 MiB"));
+                        "aitta.replication.catch-up-bytes=1 MiB"));
         double firstSeconds = secondsToStart(cluster);
         var table = cluster.client(TIMEOUT).table("default");
         long seed = stage.random().nextLong();
@@ -95,8 +95,6 @@ class SizeIT {
                                 "aitta.store.checkpoint-interval=500 ms",
                                 "aitta.store.write-buffer=2 MiB",
                                 "aitta.replication.keep-bytes=64 KiB",
-                                // By default, the changes kept for watches would still be growing when the test ends.
-                                "aitta.watch.keep-bytes=64 KiB",
                                 "aitta.journal.compact-above=4 MiB"))
                 .start();
         var table = cluster.client(TIMEOUT).table("default");

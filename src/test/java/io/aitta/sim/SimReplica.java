@@ -555,7 +555,9 @@ final class SimReplica {
     void flush() {
         if (life == Life.RUNNING) {
             flushed = store.copy();
-            var done = new Input.StoreFlushed(flushed.applied(), flushed.term());
+            // Now and then, all entries have expired.
+            var expiredTo = flushed.applied().value() % 7 == 0 ? flushed.applied() : LogIndex.ZERO;
+            var done = new Input.StoreFlushed(flushed.applied(), flushed.term(), expiredTo);
             later(world.random.nextLong(3 * Plan.MS), () -> tell(done));
         }
     }

@@ -14,8 +14,9 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
-import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.BackupRecord;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
@@ -30,6 +31,7 @@ import java.util.concurrent.CompletionStage;
  * Reads one partition for a backup, from a snapshot that is taken at the first request. The snapshot has all writes
  * that were acknowledged before. With an earlier position it reads only the changes since then. If some of these are no
  * longer kept, or the position belongs to another history, it scans the whole partition, from a new snapshot.
+ * If they are removed during the read, it fails with SCAN_EXPIRED.
  *
  * <p>The caller asks for one record at a time. Any thread may call {@link #close}.
  */
@@ -114,6 +116,12 @@ final class PartitionReader {
                 .thenCompose(reply -> {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
+                    }
+                    if (reply instanceof ChangesReply.Forgotten && position != null) {
+                        // Some changes were sent already, so the client must begin again. It then gets all data.
+                        throw ApiException.of(new Rejection(
+                                ErrorReason.SCAN_EXPIRED,
+                                "the changes of " + partition + " were removed from the binlog while they were read"));
                     }
                     return reply instanceof ChangesReply.Page page && takeChanges(page)
                             ? CompletableFuture.completedFuture(null)

@@ -1,10 +1,10 @@
 package io.aitta.api.watch;
 
+import io.aitta.partition.replica.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.WatchResponse;
-import io.aitta.storage.rocksdb.ReplicaStore.Changed;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -194,7 +194,6 @@ final class InspectCommand extends CommandGroup {
                     .column("FIELDS", StoreReport.Replica::fields)
                     .column("SESSIONS", StoreReport.Replica::sessions)
                     .column("EXPIRY", StoreReport.Replica::expiry)
-                    .column("CHANGES", StoreReport.Replica::changes)
                     .column("BYTES", StoreReport.Replica::bytes)
                     .of(report.replicas());
         }

@@ -19,8 +19,8 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Removes expired keys by ordinary writes, if the partition's primary is on this node, and the oldest changes that this node's
- * replicas keep for watchers. There is one sweeper for each node.
+ * Removes expired keys by ordinary writes, if the partition's primary is on this node.
+ * There is one sweeper for each node.
  *
  * <p>Clients have priority. Each partition has at most one removal in progress. The pause after it is a multiple of its
  * duration, so busy partitions get fewer removals. Only a few partitions have one at the same time. An expired key already
@@ -96,7 +96,6 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
 
     private void check(LocalReplica replica) {
         try {
-            replica.store().trimChanges(settings.keepChangeBytes());
             boolean isPausing = timers.isTimerActive(replica);
             if (isDue(replica) && !inFlight.contains(replica) && !isPausing) {
                 waiting.add(replica);
@@ -104,7 +103,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         } catch (StoreException failure) {
             // A replica that was removed during this check has not failed.
             if (replicas.get(replica.id()) == replica) {
-                getContext().getLog().warn("Old data of {} was not removed: {}", replica.id(), failure.getMessage());
+                getContext().getLog().warn("Expired keys of {} were not removed: {}", replica.id(), failure.getMessage());
             }
         }
     }

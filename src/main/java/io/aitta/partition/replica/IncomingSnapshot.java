@@ -60,9 +60,14 @@ final class IncomingSnapshot {
         }
     }
 
+    /** False if this fetch was canceled. */
+    boolean isFetchedBy(ActorRef<SnapshotFetcher.Command> fetcher) {
+        return fetcher.equals(fetch);
+    }
+
     /** @return the input for {@code RaftNode}; empty if this fetch was canceled */
     Optional<Input> fetched(ReplicaLog.Fetched fetched) {
-        if (!fetched.by().equals(fetch)) {
+        if (!isFetchedBy(fetched.by())) {
             // If a newer fetch has taken over the staging area, this does nothing.
             fetched.snapshot().ifPresent(unwanted -> unwanted.staging().discard());
             return Optional.empty();

@@ -54,6 +54,7 @@ public final class LocalReplica {
     private final PartitionId id;
     private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
+    private final ChangeLog changes = new ChangeLog();
     private final NodeClock clock;
     final StallDetector stalls;
     volatile ActorRef<ReplicaLog.Command> log;
@@ -120,6 +121,10 @@ public final class LocalReplica {
 
     public ReplicaStore store() {
         return store;
+    }
+
+    public ChangeLog changes() {
+        return changes;
     }
 
     /** Gives the replication protocol an input. It is lost while the binlog is not open. */

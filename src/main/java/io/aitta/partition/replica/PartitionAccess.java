@@ -213,7 +213,7 @@ public interface PartitionAccess {
          * @param term the term of the entry at that index
          * @param timestampMillis when the newest data in the snapshot was ordered, on the primary's clock
          */
-        record Page(ReplicaStore.Changes changes, String snapshot, long index, long term, long timestampMillis)
+        record Page(ChangeLog.Changes changes, String snapshot, long index, long term, long timestampMillis)
                 implements ChangesReply {}
 
         /** Some of the changes are no longer kept. */

@@ -10,6 +10,7 @@ import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.rocksdb.Store;
+import java.time.Duration;
 import java.util.function.BiConsumer;
 
 /**
@@ -54,6 +55,8 @@ public record ReplicaContext(
      * @param batchOperations operations in one log entry
      * @param batchBytes bytes of operations in one log entry; a larger operation gets its own entry
      * @param responseBytes bytes of values or outcomes in one response; a larger one gets its own response
+     * @param keepBytes bytes of entries that stay in the binlog at a checkpoint
+     * @param keepAge how long entries stay in the binlog
      */
     public record ReplicaLimits(
             int queuedWrites,
@@ -61,5 +64,7 @@ public record ReplicaContext(
             int queuedReads,
             int batchOperations,
             int batchBytes,
-            int responseBytes) {}
+            int responseBytes,
+            long keepBytes,
+            Duration keepAge) {}
 }

@@ -78,6 +78,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     record Fetched(ActorRef<SnapshotFetcher.Command> by, Optional<SnapshotFetcher.Snapshot> snapshot)
             implements Command {}
 
+    /** A part of the history of the snapshot that is being fetched. The fetcher is told when it is durable. */
+    record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
+
     /** Sent by the timer. */
     private static final Decide WAKE_UP = new Decide(new Input.WakeUp());
 
@@ -225,7 +228,17 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             }
             if (command instanceof Fetched fetched) {
                 var input = snapshot.fetched(fetched);
-                return input.isPresent() ? decide(input.get(), state) : Effect().none();
+                return input.isPresent()
+                        ? handleReady(raft.decide(input.get(), local.nowNanos()), state, false, () -> openChanges(state))
+                        : Effect().none();
+            }
+            if (command instanceof KeepHistory keep) {
+                return snapshot.isFetchedBy(keep.by())
+                        ? Effect().persist(keep.part()).thenRun(() -> keep.by().tell(SnapshotFetcher.Next.INSTANCE))
+                        : Effect().none();
+            }
+            if (command instanceof Decide decide && decide.input() instanceof Input.StoreFlushed flushed) {
+                return checkpoint(flushed, state);
             }
             if (command instanceof Inspect inspect) {
                 inspect.response().complete(report());
@@ -343,7 +356,17 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         durable.log().base(),
                         durable.log().lastIndex(),
                         applied);
-        return handleReady(ready, state, false, () -> {});
+        local.changes().suspend();
+        return handleReady(ready, state, false, () -> openChanges(state));
+    }
+
+    /** Lets watchers read the binlog, which must agree with the store. */
+    private void openChanges(BinlogState state) {
+        var binlogs = replicaContext.binlogs();
+        String binlog = persistenceId().id();
+        local.changes()
+                .open(new BinlogHistory(
+                        state.history(), (from, to) -> binlogs.read(binlog, from, to, Long.MAX_VALUE), corruption));
     }
 
     // ---- steps --------------------------------------------------------------------------------------------------
@@ -428,6 +451,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             local.notifyProgress();
             snapshot.fetch(fetchFrom.from());
         } else if (effect instanceof Effect.InstallSnapshot) {
+            local.changes().suspend();
             var index = local.stalls.watch(snapshot::install);
             inFlight.skippedTo(index);
             local.awaitsSnapshot = false;
@@ -452,6 +476,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             var entry = state.durable().log().entry(index);
             local.applying = index.value();
             inFlight.applying(index);
+            local.changes().add(entry, replicaContext.replication().residentBytes());
             local.stalls.watch(() -> {
                 applyToStore(entry, state);
                 return null;
@@ -622,9 +647,32 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     // ---- checkpoints --------------------------------------------------------------------------------------------
 
+    /** Applies the retention by size and by age, to the history and to the Raft log. */
+    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> checkpoint(
+            Input.StoreFlushed flushed, BinlogState state) {
+        var trimmed = state.history()
+                .trim(
+                        LogIndex.min(flushed.index(), new LogIndex(local.appliedIndex())),
+                        replicaContext.limits().keepBytes(),
+                        replicaContext.limits().keepAge(),
+                        local.nowMillis());
+        if (trimmed.isEmpty()) {
+            return decide(flushed, state);
+        }
+        var input = new Input.StoreFlushed(flushed.index(), flushed.term(), trimmed.get().to());
+        var ready = raft.decide(input, local.nowNanos());
+        if (ready.events().isEmpty()) {
+            return Effect().persist(trimmed.get());
+        }
+        ready.events().add(trimmed.get());
+        return handleReady(ready, state, false, () -> {});
+    }
+
     @Override
     public boolean shouldSnapshot(BinlogState state, BinlogEvent event, long sequenceNumber) {
-        return event instanceof BinlogEvent.CheckpointTaken || event instanceof BinlogEvent.SnapshotInstalled;
+        return event instanceof BinlogEvent.CheckpointTaken
+                || event instanceof BinlogEvent.SnapshotInstalled
+                || event instanceof BinlogEvent.HistoryTrimmed;
     }
 
     /** Removes the binlog's rows before a durable checkpoint. */

@@ -37,14 +37,16 @@ public record ReplicaSettings(
                         16,
                         replication.integer("uncommitted-batches", 1, 10_000),
                         replication.bytes("resident-bytes", 0, 1024 * MIB),
-                        replication.bytes("keep-bytes", 0, Integer.MAX_VALUE)),
+                        replication.bytes("catch-up-bytes", 0, Integer.MAX_VALUE)),
                 new ReplicaLimits(
                         replication.integer("queued-writes", 1, 1_000_000),
                         replication.bytes("queued-write-bytes", MIB, Integer.MAX_VALUE),
                         replication.integer("queued-reads", 1, 1_000_000),
                         replication.integer("batch-operations", 1, 100_000),
                         replication.bytes("batch-bytes", 1, SizeLimits.BATCH),
-                        SizeLimits.MESSAGE),
+                        SizeLimits.MESSAGE,
+                        replication.bytes("keep-bytes", 0, Integer.MAX_VALUE),
+                        replication.duration("keep-age", Duration.ofSeconds(1), Duration.ofDays(36_500))),
                 memory(store, "block-cache", machine.blockCacheBytes()),
                 memory(store, "write-buffer", machine.writeBufferBytes()),
                 store.duration("checkpoint-interval", Duration.ofMillis(100), Duration.ofHours(1)));

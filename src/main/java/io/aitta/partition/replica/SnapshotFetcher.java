@@ -4,6 +4,9 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.raft.BinlogEvent;
+import io.aitta.storage.journal.BinlogCodec;
+import io.aitta.storage.journal.JournalFormatException;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
@@ -19,7 +22,8 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Fetches a snapshot of one replica from another node into a staging area, chunk by chunk. Lost or corrupt chunks are
+ * Fetches a snapshot of one replica from another node into a staging area, chunk by chunk. Then it fetches the retained
+ * entries up to the snapshot, which the log writes to the binlog. Lost or corrupt chunks are
  * requested again. When it is done, it sends the result to the log and stops. If it does not get a complete snapshot,
  * it removes the copied data. The caller must have called {@link SnapshotLimits#beginFetch}; this actor calls
  * {@code endFetch}.
@@ -35,7 +39,8 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     /** @param reply empty: no response came */
     private record Arrived(Optional<SnapshotServer.Reply> reply) implements Command {}
 
-    private enum Next implements Command {
+    /** The next chunk may be requested. */
+    enum Next implements Command {
         INSTANCE
     }
 
@@ -54,6 +59,15 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     private final long snapshot = ThreadLocalRandom.current().nextLong();
 
     private byte[] afterRow;
+
+    /** The apply state of the snapshot; null until all its rows are staged. */
+    private ApplyStateRecord staged;
+
+    private long afterEntry;
+
+    /** The time to wait before the next request, to stay within the bandwidth. */
+    private long pauseNanos;
+
     private int tries;
     private long bytes;
     /** Whether the log has received the snapshot, and so must install or discard it. */
@@ -100,7 +114,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Arrived.class, this::onArrived)
-                .onMessage(Next.class, next -> pull())
+                .onMessage(Next.class, next -> pullInTurn())
                 .onSignal(PostStop.class, stop -> onPostStop())
                 .build();
     }
@@ -110,7 +124,9 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
                 source,
                 SnapshotServer.NAME,
                 TIMEOUT,
-                replyTo -> new SnapshotServer.Pull(id, snapshot, afterRow, replyTo));
+                replyTo -> staged == null
+                        ? new SnapshotServer.Pull(id, snapshot, afterRow, replyTo)
+                        : new SnapshotServer.PullHistory(snapshot, afterEntry, replyTo));
         getContext().pipeToSelf(reply, (found, failure) -> new Arrived(found));
         return this;
     }
@@ -138,6 +154,9 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         if (arrived.reply().get() instanceof SnapshotServer.NotNow notNow) {
             return abort(notNow.reason());
         }
+        if (arrived.reply().get() instanceof SnapshotServer.HistoryChunk history) {
+            return history.event().length == 0 ? deliver() : onHistory(history.event());
+        }
         var chunk = (SnapshotServer.Chunk) arrived.reply().get();
         var rows = chunk.rows();
         if (!limits.mayContinue(bytes + rows.rows().length, chunk.totalBytes(), local.nowNanos())) {
@@ -151,23 +170,50 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         } catch (StoreException failed) {
             return abort("it could not be written here: " + failed.getMessage());
         }
-        tries = 0;
-        bytes += rows.rows().length;
-        local.snapshotProgress = new LocalReplica.SnapshotProgress(bytes, Math.max(bytes, chunk.totalBytes()));
-        if (rows.isLast()) {
-            getContext().getLog().info("Fetched a snapshot of {} from {}: {} bytes", id, source, bytes);
-            isDelivered = true;
-            log.tell(new ReplicaLog.Fetched(
-                    getContext().getSelf(), Optional.of(new Snapshot(staging, chunk.applyState()))));
-            return Behaviors.stopped();
-        }
+        received(rows.rows().length, chunk.totalBytes());
         afterRow = rows.lastRow();
-        long wait = limits.fetching.nanosAfter(rows.rows().length, local.nowNanos());
-        if (wait > 0) {
-            timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(wait));
-            return this;
+        staged = rows.isLast() ? chunk.applyState() : null;
+        return pullInTurn();
+    }
+
+    private Behavior<Command> onHistory(byte[] event) {
+        if (!limits.mayContinue(bytes + event.length, bytes + event.length, local.nowNanos())) {
+            return abort("the disk of this node is nearly full");
         }
-        return pull();
+        BinlogEvent.HistoryFetched part;
+        try {
+            part = (BinlogEvent.HistoryFetched) BinlogCodec.decodeEvent(event);
+        } catch (JournalFormatException corrupt) {
+            getContext().getLog().warn("A corrupt chunk of {} came from {}: {}", id, source, corrupt.getMessage());
+            return pullAgain();
+        }
+        received(event.length, 0);
+        afterEntry = part.entries().get(part.entries().size() - 1).index().value();
+        log.tell(new ReplicaLog.KeepHistory(getContext().getSelf(), part));
+        return this;
+    }
+
+    private void received(int chunkBytes, long totalBytes) {
+        tries = 0;
+        bytes += chunkBytes;
+        local.snapshotProgress = new LocalReplica.SnapshotProgress(bytes, Math.max(bytes, totalBytes));
+        pauseNanos = limits.fetching.nanosAfter(chunkBytes, local.nowNanos());
+    }
+
+    private Behavior<Command> pullInTurn() {
+        if (pauseNanos <= 0) {
+            return pull();
+        }
+        timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(pauseNanos));
+        pauseNanos = 0;
+        return this;
+    }
+
+    private Behavior<Command> deliver() {
+        getContext().getLog().info("Fetched a snapshot of {} from {}: {} bytes", id, source, bytes);
+        isDelivered = true;
+        log.tell(new ReplicaLog.Fetched(getContext().getSelf(), Optional.of(new Snapshot(staging, staged))));
+        return Behaviors.stopped();
     }
 
     private Behavior<Command> onPostStop() {

@@ -3,10 +3,14 @@ package io.aitta.partition.replica;
 import io.aitta.common.PartitionId;
 import io.aitta.node.config.CborMessage;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.raft.BinlogEvent;
+import io.aitta.raft.Entry;
+import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -21,7 +25,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Sends snapshots of this node's replicas to other nodes. The receiver requests one chunk at a time, which provides
  * back-pressure, and {@link SnapshotLimits} limits the bandwidth. A snapshot is closed when no more chunks are
- * requested for a while. Runs on the dispatcher for bulk work, because it reads the store.
+ * requested for a while. The rows of the store are followed by the retained entries up to the snapshot, so that
+ * watches and incremental backups can continue on the receiver. Runs on the dispatcher for bulk work, because it reads the store.
  */
 public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
@@ -39,31 +44,41 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record Pull(PartitionId partition, long transfer, byte[] afterRow, ActorRef<Reply> replyTo)
             implements Command, CborMessage {}
 
+    /** Asks for the oldest retained entries after an index, up to the snapshot. */
+    record PullHistory(long transfer, long after, ActorRef<Reply> replyTo) implements Command, CborMessage {}
+
+    private record HistoryRead(PullHistory pull, List<Entry> entries, Throwable failure) implements Command {}
+
     /**
      * The receiver no longer needs the snapshot. In case this is lost, a timer sends it too after {@link #IDLE_LIMIT}.
      */
     record Release(long transfer) implements Command, CborMessage {}
 
     /** A chunk may be sent now. */
-    private record Send(long transfer, Chunk chunk) implements Command {}
+    private record Send(long transfer, Reply chunk) implements Command {}
 
     sealed interface Reply extends CborMessage {}
 
     /** @param totalBytes approximate size of the snapshot */
     record Chunk(ApplyStateRecord applyState, ReplicaStore.Chunk rows, long totalBytes) implements Reply {}
 
+    /** @param event an encoded {@link BinlogEvent.HistoryFetched}, which has a checksum; empty: no more entries follow */
+    record HistoryChunk(byte[] event) implements Reply {}
+
     /** No snapshot can be sent now. The receiver should try again later, perhaps with another node. */
     record NotNow(String reason) implements Reply {}
 
     private static final class Open {
         final ReplicaStore.View snapshot;
+        final LocalReplica replica;
         final long totalBytes;
         /** Where the receiver waits for the next chunk. */
         ActorRef<Reply> receiver;
 
-        Open(ReplicaStore store) {
-            this.totalBytes = store.snapshotBytes();
-            this.snapshot = store.view();
+        Open(LocalReplica replica) {
+            this.replica = replica;
+            this.totalBytes = replica.store().snapshotBytes();
+            this.snapshot = replica.store().view();
         }
     }
 
@@ -92,6 +107,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Pull.class, this::onPull)
+                .onMessage(PullHistory.class, this::onPullHistory)
+                .onMessage(HistoryRead.class, this::onHistoryRead)
                 .onMessage(Send.class, this::onSend)
                 .onMessage(Release.class, this::onRelease)
                 .onSignal(PostStop.class, stop -> onPostStop())
@@ -127,26 +144,62 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             return Optional.of(
                     limits.maxSnapshots() + " snapshots are being sent already (aitta.replica.max-concurrent-snapshots)");
         }
-        open.put(pull.transfer(), new Open(replica.store()));
+        open.put(pull.transfer(), new Open(replica));
         return Optional.empty();
     }
 
     private void send(Pull pull, Open transfer) {
-        timers.startSingleTimer(new Release(pull.transfer()), IDLE_LIMIT);
-        transfer.receiver = pull.replyTo();
-        if (timers.isTimerActive(pull.transfer())) {
-            // The chunk was requested again before it was sent.
-            return;
+        if (accept(pull.transfer(), pull.replyTo())) {
+            var rows = transfer.snapshot.next(pull.afterRow(), CHUNK_BYTES);
+            var chunk = new Chunk(transfer.snapshot.applyState(), rows, transfer.totalBytes);
+            sendInTurn(pull.transfer(), chunk, rows.rows().length);
         }
-        var rows = transfer.snapshot.next(pull.afterRow(), CHUNK_BYTES);
-        var chunk = new Chunk(transfer.snapshot.applyState(), rows, transfer.totalBytes);
-        long wait =
-                limits.sending.nanosBefore(rows.rows().length, replicas.clock().nanos());
+    }
+
+    /** @return false if the chunk was requested again before it was sent */
+    private boolean accept(long transfer, ActorRef<Reply> receiver) {
+        timers.startSingleTimer(new Release(transfer), IDLE_LIMIT);
+        open.get(transfer).receiver = receiver;
+        return !timers.isTimerActive(transfer);
+    }
+
+    private void sendInTurn(long transfer, Reply chunk, int bytes) {
+        long wait = limits.sending.nanosBefore(bytes, replicas.clock().nanos());
         if (wait > 0) {
-            timers.startSingleTimer(pull.transfer(), new Send(pull.transfer(), chunk), Duration.ofNanos(wait));
+            timers.startSingleTimer(transfer, new Send(transfer, chunk), Duration.ofNanos(wait));
         } else {
-            transfer.receiver.tell(chunk);
+            open.get(transfer).receiver.tell(chunk);
         }
+    }
+
+    private Behavior<Command> onPullHistory(PullHistory pull) {
+        var transfer = open.get(pull.transfer());
+        if (transfer == null) {
+            pull.replyTo().tell(new NotNow("the snapshot was closed"));
+        } else if (accept(pull.transfer(), pull.replyTo())) {
+            getContext()
+                    .pipeToSelf(
+                            transfer.replica.changes().entriesAfter(pull.after(), transfer.snapshot.applyState()),
+                            (entries, failure) -> new HistoryRead(pull, entries, failure));
+        }
+        return this;
+    }
+
+    private Behavior<Command> onHistoryRead(HistoryRead read) {
+        var transfer = open.get(read.pull().transfer());
+        if (transfer == null || !transfer.receiver.equals(read.pull().replyTo())) {
+            // The receiver no longer waits for this response.
+            return this;
+        }
+        if (read.failure() != null) {
+            // The group may need the new replica urgently, so the transfer does not fail.
+            getContext().getLog().warn("A snapshot of {} is sent without its history", transfer.replica.id(), read.failure());
+        }
+        byte[] event = read.failure() != null || read.entries().isEmpty()
+                ? new byte[0]
+                : BinlogCodec.encode(new BinlogEvent.HistoryFetched(read.entries()));
+        sendInTurn(read.pull().transfer(), new HistoryChunk(event), event.length);
+        return this;
     }
 
     private Behavior<Command> onSend(Send send) {

@@ -3,6 +3,7 @@ package io.aitta.partition.routing;
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
+import io.aitta.kv.KeySpan;
 import io.aitta.node.config.CborMessage;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -191,7 +192,7 @@ public final class LocalScans {
             return new ScanServer.NoSnapshot();
         }
         var applyState = snapshot.view().applyState();
-        var found = snapshot.view().changes(request.after(), Math.min(request.maxBytes(), MAX_BYTES));
+        var found = replica.changes().changes(request.after(), applyState, KeySpan.ALL, Math.min(request.maxBytes(), MAX_BYTES));
         return found.<ChangesReply>map(changes -> new ChangesReply.Page(
                         changes,
                         nameOf(snapshot, changes.lookedAtTo() < applyState.getAppliedIndex()),

@@ -3,8 +3,8 @@ package io.aitta.partition.watch;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.config.CborMessage;
+import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.function.Consumer;
 
 /**
@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 public interface ChangeAccess {
     sealed interface Response extends CborMessage {
         /** The changes. Without entries nothing has changed in the span, but {@code afterIndex} moves on. */
-        record Changed(ReplicaStore.Changes changes) implements Response {}
+        record Changed(ChangeLog.Changes changes) implements Response {}
 
         /**
          * The range of changes that are kept. The response to {@link #where}, and also to {@link #changes} if the

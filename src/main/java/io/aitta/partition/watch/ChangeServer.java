@@ -24,7 +24,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 /**
  * Serves requests for changes, from this node and from other nodes. It forwards each request to the {@link ChangeTail}
  * of the partition. There is one tail for each partition that anybody on this node watches. Runs on the dispatcher for
- * bulk work, because the tails read the store.
+ * bulk work, because the tails read binlogs.
  */
 public final class ChangeServer extends AbstractBehavior<ChangeServer.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */

@@ -15,7 +15,7 @@ interface ChangeSource {
     /**
      * Reads the changes that exist now, without waiting for more. Responds with {@link ChangeAccess.Response.Changed},
      * possibly without entries, or {@link ChangeAccess.Response.Kept} if the changes are no longer kept. If the
-     * replica's store fails, the response is {@link ChangeAccess.Response.Rejected}.
+     * binlog cannot be read, the response is {@link ChangeAccess.Response.Rejected}.
      *
      * @param after the log index after which to read; {@link ChangeRequest#INDEX_ONLY}: read no changes, and respond
      *     with the replica's current index, in {@link ChangeAccess.Response.Kept}

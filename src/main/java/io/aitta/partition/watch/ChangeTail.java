@@ -20,7 +20,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Serves all watchers on this node that watch one partition. Requests for old changes each read the store. Requests
+ * Serves all watchers on this node that watch one partition. Requests for old changes each read the binlog. Requests
  * that have reached the end of the log wait in {@link ChangeWaiters}, and new changes are read once for all of them.
  *
  * <p>It reads from this node's replica if there is one, otherwise from a replica on another node. If that replica is
@@ -371,7 +371,7 @@ final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
             ignoreOwnUntilNanos =
                     System.nanoTime() + wiring.timeouts().silence().toNanos();
         }
-        dropSource("its store failed");
+        dropSource("its binlog cannot be read");
     }
 
     // ---- stuck requests ----------------------------------------------------------------------------------------

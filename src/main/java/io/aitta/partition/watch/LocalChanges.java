@@ -2,9 +2,9 @@ package io.aitta.partition.watch;
 
 import io.aitta.common.NodeId;
 import io.aitta.kv.KeySpan;
+import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.LocalReplica;
-import io.aitta.storage.rocksdb.ReplicaStore;
-import io.aitta.storage.rocksdb.StoreException;
+import io.aitta.storage.journal.JournalException;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the changes of a replica of this node from the store. While nobody waits for changes, they cost the replica only one
+ * Reads the changes of a replica of this node from its binlog. While nobody waits for changes, they cost the replica only one
  * check of a flag for each entry.
  */
 final class LocalChanges implements ChangeSource {
@@ -56,17 +56,17 @@ final class LocalChanges implements ChangeSource {
         then.accept(read(replica, after, span, maxBytes));
     }
 
-    /** Responds like {@link #look}. If the store fails, the response is a rejection. */
+    /** Responds like {@link #look}. If the binlog cannot be read, the response is a rejection. */
     static ChangeAccess.Response read(LocalReplica replica, long after, KeySpan span, int maxBytes) {
         try {
             var found = after == ChangeRequest.INDEX_ONLY
-                    ? Optional.<ReplicaStore.Changes>empty()
-                    : replica.store().changes(after, span, maxBytes);
-            // This order ensures that the oldest index is never above the applied one.
-            return found.<ChangeAccess.Response>map(ChangeAccess.Response.Changed::new)
-                    .orElseGet(() ->
-                            new ChangeAccess.Response.Kept(replica.store().changesAfter(), replica.appliedIndex()));
-        } catch (StoreException | IllegalStateException failure) {
+                    ? Optional.<ChangeLog.Changes>empty()
+                    : replica.changes().changes(after, replica.store().applyState(), span, maxBytes);
+            return found.<ChangeAccess.Response>map(ChangeAccess.Response.Changed::new).orElseGet(() -> {
+                long applied = replica.appliedIndex();
+                return new ChangeAccess.Response.Kept(Math.min(replica.changes().keptAfter(), applied), applied);
+            });
+        } catch (JournalException failure) {
             LOG.warn("Reading the changes of {} failed", replica.id(), failure);
             return new ChangeAccess.Response.Rejected(replica.unreadable(failure));
         }

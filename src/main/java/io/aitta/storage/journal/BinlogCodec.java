@@ -11,6 +11,7 @@ import io.aitta.proto.record.v1.BinlogRecord;
 import io.aitta.proto.record.v1.CheckpointTaken;
 import io.aitta.proto.record.v1.DurableState;
 import io.aitta.proto.record.v1.GroupBootstrapped;
+import io.aitta.proto.record.v1.HistoryTrimmed;
 import io.aitta.proto.record.v1.LogEntry;
 import io.aitta.proto.record.v1.Membership;
 import io.aitta.proto.record.v1.MembershipAt;
@@ -73,6 +74,11 @@ public final class BinlogCodec {
                     .setIndex(installed.index().value())
                     .setTerm(installed.term().value())
                     .setMembership(encode(installed.membership())));
+        } else if (event instanceof BinlogEvent.HistoryFetched fetched) {
+            record.setHistoryFetched(Appended.newBuilder().addAllEntries(encode(fetched.entries())));
+        } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
+            record.setHistoryTrimmed(
+                    HistoryTrimmed.newBuilder().setToIndex(trimmed.to().value()).setNowMillis(trimmed.nowMillis()));
         }
         return withChecksum(record.build());
     }
@@ -133,6 +139,12 @@ public final class BinlogCodec {
                             new LogIndex(record.getSnapshotInstalled().getIndex()),
                             new Term(record.getSnapshotInstalled().getTerm()),
                             decode(record.getSnapshotInstalled().getMembership()));
+                case HISTORY_FETCHED ->
+                    new BinlogEvent.HistoryFetched(decode(record.getHistoryFetched().getEntriesList()));
+                case HISTORY_TRIMMED ->
+                    new BinlogEvent.HistoryTrimmed(
+                            new LogIndex(record.getHistoryTrimmed().getToIndex()),
+                            record.getHistoryTrimmed().getNowMillis());
                 case EVENT_NOT_SET -> throw new JournalFormatException("binlog record without an event");
             };
         } catch (InvalidProtocolBufferException e) {
@@ -171,6 +183,7 @@ public final class BinlogCodec {
                         .setFirstIndex(first.value())
                         .setSequenceNumber(run.row())
                         .setMoreRows(run.rows() - 1)));
+        state.history().save(record);
         return record.build().toByteArray();
     }
 
@@ -207,7 +220,7 @@ public final class BinlogCodec {
                     decode(record.getBaseMembership()),
                     runs,
                     memberships);
-            return new BinlogState(durable, rows, record.getSequenceNumber());
+            return new BinlogState(durable, rows, History.restored(record), record.getSequenceNumber());
         } catch (InvalidProtocolBufferException e) {
             throw JournalFormatException.corrupt(
                     "checkpointed state of " + bytes.length + " bytes does not decode: " + e.getMessage());

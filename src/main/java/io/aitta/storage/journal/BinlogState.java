@@ -14,15 +14,17 @@ import java.util.List;
 public final class BinlogState {
     private final PersistentState durable;
     private final RowIndex rows;
+    private final History history;
     private long sequenceNumber;
 
     public BinlogState() {
-        this(new PersistentState(), new RowIndex(), 0);
+        this(new PersistentState(), new RowIndex(), new History(), 0);
     }
 
-    BinlogState(PersistentState durable, RowIndex rows, long sequenceNumber) {
+    BinlogState(PersistentState durable, RowIndex rows, History history, long sequenceNumber) {
         this.durable = durable;
         this.rows = rows;
+        this.history = history;
         this.sequenceNumber = sequenceNumber;
     }
 
@@ -34,13 +36,19 @@ public final class BinlogState {
         return rows;
     }
 
+    public History history() {
+        return history;
+    }
+
     public long sequenceNumber() {
         return sequenceNumber;
     }
 
     public BinlogState evolve(BinlogEvent event) {
+        boolean isTrusted = durable.voteLost().isEmpty();
         durable.evolve(event);
         sequenceNumber++;
+        history.evolve(event, sequenceNumber, isTrusted);
         if (event instanceof BinlogEvent.Appended appended) {
             rows.add(appended.entries().get(0).index(), sequenceNumber);
         } else if (event instanceof BinlogEvent.SnapshotInstalled
@@ -59,7 +67,7 @@ public final class BinlogState {
     /** The last row that can be removed once a checkpoint contains this state; 0: none. */
     public long purgeableTo() {
         long first = rows.rowOf(durable.log().base().next());
-        return first == 0 ? sequenceNumber - 1 : Math.min(first, sequenceNumber) - 1;
+        return Math.min(history.firstRow(), first == 0 ? sequenceNumber : Math.min(first, sequenceNumber)) - 1;
     }
 
     /**

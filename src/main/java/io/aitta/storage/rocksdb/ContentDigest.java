@@ -14,9 +14,8 @@ import java.util.HexFormat;
  * its sessions, its expiry index, and its apply state. Each kind has a digest of its own, which shows in which kind
  * replicas differ.
  *
- * <p>Data that may differ between replicas is left out: the changes that are kept for watchers, because each node
- * removes old ones at its own time; the apply state's {@code changes_after}; and the generation, which counts the
- * snapshots that a replica has installed. Not thread-safe.
+ * <p>The generation is left out: it counts the snapshots that a replica has installed, so it differs between replicas.
+ * Not thread-safe.
  */
 public final class ContentDigest {
     /**
@@ -73,7 +72,7 @@ public final class ContentDigest {
 
     /** Must be called once, after all rows were added. */
     public Content of(ApplyStateRecord applyState) {
-        var equal = applyState.toBuilder().clearGeneration().clearChangesAfter().build();
+        var equal = applyState.toBuilder().clearGeneration().build();
         return new Content(
                 hex(values),
                 hex(sessions),

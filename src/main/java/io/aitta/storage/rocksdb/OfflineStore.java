@@ -49,7 +49,6 @@ public final class OfflineStore {
             long fields,
             long sessions,
             long expiry,
-            long changes,
             long bytes) {}
 
     /** @param problemsLeftOut number of further problems */
@@ -58,7 +57,7 @@ public final class OfflineStore {
     private static final class Counts {
         final PartitionId partition;
         ApplyStateRecord applyState;
-        final long[] kinds = new long[RowKeys.CHANGES + 1];
+        final long[] kinds = new long[RowLayout.EXPIRY + 1];
         /** The number of fields that the hashes should have. */
         long fields;
 
@@ -160,7 +159,6 @@ public final class OfflineStore {
                     found.kinds[RowLayout.FIELD],
                     found.kinds[RowLayout.SESSION],
                     found.kinds[RowLayout.EXPIRY],
-                    found.kinds[RowKeys.CHANGES],
                     found.bytes));
         }
         return new Found(replicas, List.copyOf(problems), problemsLeftOut);
@@ -258,7 +256,6 @@ public final class OfflineStore {
                     case RowLayout.FIELD -> "the field " + quoted(rest);
                     case RowLayout.SESSION -> "the session row " + quoted(rest);
                     case RowLayout.EXPIRY -> "an entry of the expiry index";
-                    case RowKeys.CHANGES -> "the changes of an entry";
                     default -> name(key);
                 };
         try {
@@ -267,7 +264,6 @@ public final class OfflineStore {
                 case RowLayout.FIELD -> StoredField.parseFrom(row);
                 case RowLayout.SESSION -> StoredSession.parseFrom(row);
                 case RowLayout.EXPIRY -> RowKeys.leadingLong(rest);
-                case RowKeys.CHANGES -> changes(replica, rest, row);
                 default -> {
                     problem(replica.partition, where, "there is no kind " + kind + " of rows");
                     return;
@@ -300,18 +296,6 @@ public final class OfflineStore {
                         where,
                         "it has an expiry time but no entry in the expiry index: it would never be removed");
             }
-        }
-    }
-
-    private void changes(Counts replica, ByteString index, byte[] row) {
-        ChangeRows.decode(row);
-        String where = "the changes of entry " + RowKeys.leadingLong(index);
-
-        if (replica.applyState != null && RowKeys.leadingLong(index) > replica.applyState.getAppliedIndex()) {
-            problem(
-                    replica.partition,
-                    where,
-                    "the apply state says that only " + replica.applyState.getAppliedIndex() + " entries were applied");
         }
     }
 

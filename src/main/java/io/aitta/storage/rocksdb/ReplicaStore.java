@@ -5,13 +5,10 @@ import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowReader;
 import io.aitta.kv.Value;
 import io.aitta.proto.record.v1.ApplyStateRecord;
-import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.raft.Membership;
 import java.util.List;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.Predicate;
 
@@ -86,28 +83,6 @@ public interface ReplicaStore {
     OptionalLong nextExpiryMillis();
 
     /**
-     * The changes that entries after {@code afterIndex} made in a span, in the log's order. Entries without changes in
-     * the span are left out.
-     *
-     * <p>If a removed range is larger than the span, only its part in the span is returned.
-     *
-     * @param maxBytes maximum size. Only the changes of a single entry, which are never divided, may be larger. The
-     *     result may be smaller or empty although more changes follow, because the number of entries that one call
-     *     reads is limited
-     * @return empty if changes after {@code afterIndex} are no longer kept: see {@link #changesAfter}
-     */
-    Optional<Changes> changes(long afterIndex, KeySpan span, int maxBytes);
-
-    /** The log index after which the changes of all entries are kept. */
-    long changesAfter();
-
-    /**
-     * Removes the oldest changes, about as many as exceed {@code keepBytes}. The newest {@code keepBytes} are always
-     * kept. Any thread may call this. It waits for the entry that is being applied.
-     */
-    void trimChanges(long keepBytes);
-
-    /**
      * Begins a staging area next to the live data, to which a view is copied. There is only one: a new one discards the
      * previous one.
      */
@@ -147,14 +122,6 @@ public interface ReplicaStore {
         Page everything(ByteString after, int maxRows, int maxBytes);
 
         /**
-         * The changes of the entries after {@code afterIndex}, up to the apply state, as in
-         * {@link ReplicaStore#changes}.
-         *
-         * @return empty if some of them were no longer kept when the view was taken
-         */
-        Optional<Changes> changes(long afterIndex, int maxBytes);
-
-        /**
          * Reads all rows, of every kind, for a snapshot transfer.
          *
          * @param afterRow null: begin with the first row; otherwise the {@link Chunk#lastRow()} of the previous chunk.
@@ -192,33 +159,6 @@ public interface ReplicaStore {
 
     /** @param exact whether all keys were counted */
     record Estimate(long keys, long bytes, boolean exact) {}
-
-    /**
-     * @param lookedAtTo the index up to which entries were searched, which is the {@code afterIndex} of the next call
-     */
-    record Changes(List<Changed> entries, long lookedAtTo) {}
-
-    /** The changes of one entry in the span. */
-    record Changed(long index, StoredChanges changes) {
-        /** The same entry with only its changes in a span. Of a removed range, only the part in the span is left. */
-        public Changed within(KeySpan span) {
-            if (span.equals(KeySpan.ALL)) {
-                return this;
-            }
-            var inside = changes.toBuilder().clearChanges();
-            for (var change : changes.getChangesList()) {
-                if (change.getKind() == Change.Kind.RANGE_DELETED) {
-                    var part = new KeySpan(change.getKey(), change.getTo()).intersection(span);
-                    if (!part.isEmpty()) {
-                        inside.addChanges(change.toBuilder().setKey(part.from()).setTo(part.to()));
-                    }
-                } else if (span.contains(change.getKey())) {
-                    inside.addChanges(change);
-                }
-            }
-            return new Changed(index, inside.build());
-        }
-    }
 
     /**
      * Some rows of a view.

@@ -49,10 +49,8 @@ final class RocksReplica implements ReplicaStore {
     private volatile Snapshot staging;
 
     private final ExpiryIndex expiry = new ExpiryIndex();
-    /** Held while the apply state changes, by applying and trimming, and while a snapshot is staged. */
+    /** Held while the apply state changes, and while a snapshot is staged. */
     private final ReentrantLock applyLock = new ReentrantLock();
-    /** Guarded by {@link #applyLock}. */
-    private final ChangeRetention kept = new ChangeRetention();
 
     /** Removes the rows that an unfinished snapshot has left. The caller must be inside the {@link CloseGuard}. */
     RocksReplica(PartitionId partition, int dataId, Engine engine, Set<RowSnapshot> openSnapshots)
@@ -113,16 +111,11 @@ final class RocksReplica implements ReplicaStore {
                     .setRevision(effects.getRevision())
                     .setSessionFloorMillis(effects.getSessionFloorMillis())
                     .build();
-            boolean isForWatchers = effects.getChangesCount() > 0;
             try (var batch = new WriteBatch()) {
                 batch.put(RowKeys.applyState(dataId), next.toByteArray());
                 add(rows, batch);
-                if (isForWatchers) {
-                    batch.put(changesKey(next.getGeneration(), index), entry);
-                }
                 engine.write(batch);
             }
-            kept.added(index, isForWatchers ? entry.length : 0);
             rows.rows()
                     .subMap(RowLayout.start(RowLayout.EXPIRY), RowLayout.end(RowLayout.EXPIRY))
                     .forEach((key, row) -> expiry.changed(key, row == RowBatch.TOMBSTONE));
@@ -144,10 +137,6 @@ final class RocksReplica implements ReplicaStore {
                 batch.put(key, row.getValue());
             }
         }
-    }
-
-    private byte[] changesKey(int generation, long index) {
-        return RowKeys.row(dataId, generation, RowKeys.CHANGES, RowKeys.changes(index));
     }
 
     @Override
@@ -270,52 +259,6 @@ return gets.stream().map(get -> Queries.serve(get, reader, nowMillis)).toList();
         });
     }
 
-    @Override
-    public Optional<Changes> changes(long afterIndex, KeySpan span, int maxBytes) {
-        return changing("read changes", () -> {
-            var now = applyState;
-            if (afterIndex >= now.getAppliedIndex()) {
-                return Optional.of(new Changes(List.of(), afterIndex));
-            }
-            try (var snapshot = rowSnapshot()) {
-                return ChangeRows.read(snapshot, afterIndex, span, maxBytes);
-            }
-        });
-    }
-
-    @Override
-    public long changesAfter() {
-        // Readers of changes may see the new apply state on disk just before it is set here.
-        applyLock.lock();
-        try {
-            return applyState.getChangesAfter();
-        } finally {
-            applyLock.unlock();
-        }
-    }
-
-    @Override
-    public void trimChanges(long keepBytes) {
-        withApplyLock("forget old changes", () -> {
-            int generation = applyState.getGeneration();
-            if (!kept.isKnown()) {
-                kept.find(engine, dataId, generation, applyState.getChangesAfter(), applyState.getAppliedIndex());
-            }
-            long last = kept.take(keepBytes);
-            if (last > applyState.getChangesAfter()) {
-                var next = applyState.toBuilder().setChangesAfter(last).build();
-                try (var rows = new WriteBatch()) {
-                    rows.deleteRange(
-                            changesKey(generation, applyState.getChangesAfter() + 1), changesKey(generation, last + 1));
-                    rows.put(RowKeys.applyState(dataId), next.toByteArray());
-                    engine.write(rows);
-                }
-                applyState = next;
-            }
-            return null;
-        });
-    }
-
     /** A snapshot that is closed soon. */
     private RowSnapshot rowSnapshot() throws RocksDBException {
         return new RowSnapshot(engine, dataId, false);
@@ -422,7 +365,6 @@ return gets.stream().map(get -> Queries.serve(get, reader, nowMillis)).toList();
             applyState = next;
 
             staging = null;
-            kept.forget();
             expiry.forget();
         } finally {
             rows.unlockWrite(stamp);

@@ -11,7 +11,6 @@ import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayList;
-import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
@@ -117,11 +116,6 @@ final class RocksView implements ReplicaStore.View {
                 field.key(), field.name(), new Value(stored.getValue().toByteArray(), 0, 0));
     }
 
-    @Override
-    public Optional<ReplicaStore.Changes> changes(long afterIndex, int maxBytes) {
-        return guard.inside("read changes", () -> ChangeRows.read(snapshot, afterIndex, KeySpan.ALL, maxBytes));
-    }
-
     private static Value value(byte[] row, boolean keysOnly) {
         var stored = Rows.parse(StoredValue.parser(), row);
         return keysOnly
@@ -161,12 +155,11 @@ final class RocksView implements ReplicaStore.View {
                 isBegun = true;
             }
             long until = digest.bytes() + maxBytes;
-            while (digest.bytes() < until && snapshot.isAtRow() && !snapshot.isAt(RowKeys.CHANGES)) {
+            while (digest.bytes() < until && snapshot.isAtRow()) {
                 digest.add(snapshot.typedRow(), snapshot.value());
                 snapshot.next();
             }
-            // Changes are the last kind.
-            return snapshot.isAtRow() && !snapshot.isAt(RowKeys.CHANGES);
+            return snapshot.isAtRow();
         });
     }
 

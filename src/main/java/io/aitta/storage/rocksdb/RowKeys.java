@@ -1,7 +1,6 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowLayout;
 import java.nio.ByteBuffer;
@@ -16,16 +15,12 @@ import java.nio.charset.StandardCharsets;
  *   0 2 name of a partition              its data id
  *   id 0                                 the replica's apply state
  *   id 1 generation row key              a row of the partition, as RowLayout says
- *   id 1 generation 5 index              the Effects of a log entry, for watchers
  * </pre>
- * Indexes have eight bytes, data ids and generations four, all big-endian; the
+ * Data ids and generations have four bytes, big-endian; the
  * other numbers have one byte. Everything before a key has a fixed length, so no key can be in the range of another.
  * Data ids count from 1 and are never used again.
  */
 final class RowKeys {
-
-    static final byte CHANGES = 5;
-
     /** The length of the prefix before the type of a row: data id, one byte, generation. */
     static final int GENERATION_PREFIX_BYTES = 9;
 
@@ -87,13 +82,7 @@ final class RowKeys {
         return join(generationStart(dataId, generation), RowLayout.valuesEnd(span));
     }
 
-    /** The part of a row key of the changes that follows the type. */
-    static ByteString changes(long index) {
-        return UnsafeByteOperations.unsafeWrap(
-                ByteBuffer.allocate(Long.BYTES).putLong(index).array());
-    }
-
-    /** The log index or the time with which the rest of a row key begins. */
+    /** The time with which the rest of a row key begins. */
     static long leadingLong(ByteString row) {
         if (row.size() < Long.BYTES) {
             throw StoreException.corrupt("a row that should begin with a number of eight bytes is shorter");

@@ -71,12 +71,11 @@ final class Rows {
                     case RowLayout.VALUE -> 2;
                     case RowLayout.FIELD -> 1 + 1 + 2;
                     case RowLayout.EXPIRY -> 1 + Long.BYTES + 1;
-                    case RowKeys.CHANGES -> 1 + Long.BYTES;
                     default -> Integer.MAX_VALUE;
                 };
         if (key.size() < least) {
             throw new IllegalArgumentException(
-                    "a chunk has a row that is no session, value, field, entry of the expiry index or list of changes");
+                    "a chunk has a row that is no session, value, field or entry of the expiry index");
         }
     }
 

@@ -18,8 +18,8 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ReadPartitionRequest;
@@ -207,6 +207,15 @@ class BackupServiceTest {
         assertThat(events(records))
                 .extracting(event -> event.getKey().toStringUtf8())
                 .containsExactlyElementsOf(keys);
+    }
+
+    @Test
+    void ifChangesAreRemovedDuringTheReadTheClientMustBeginAgain() {
+        change(1, 7);
+        scans.forgetsAfterFirstPage = true;
+        assertThatThrownBy(() -> read(Optional.of(position(4, 2))))
+                .hasMessageContaining("FAILED_PRECONDITION")
+                .hasMessageContaining("removed from the binlog");
     }
 
     @Test

@@ -38,7 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ExpirySweeperTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final SweeperSettings SETTINGS =
-            new SweeperSettings(Duration.ofMillis(20), 10, Duration.ofMillis(1), 1 << 20);
+            new SweeperSettings(Duration.ofMillis(20), 10, Duration.ofMillis(1));
 
     @TempDir
     Path directory;
@@ -133,21 +133,6 @@ class ExpirySweeperTest {
             return null;
         });
         assertThat(partitions.mostAtOnce.get()).isLessThanOrEqualTo(4);
-    }
-
-    @Test
-    void oldChangesAreForgottenOnEveryReplica() {
-        var follower = replica(0, Status.Role.FOLLOWER);
-        // After this call, the store counts the size of new changes.
-        follower.store().trimChanges(1 << 20);
-        for (int i = 0; i < 30; i++) {
-            apply(follower, Operations.set(key("large"), ByteString.copyFrom(new byte[200_000]), null));
-        }
-        sweep();
-        front.awaitAssert(() -> {
-            assertThat(follower.store().changesAfter()).isBetween(15L, 25L);
-            return null;
-        });
     }
 
     @Test

@@ -1,26 +1,30 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.raft.Command;
+import io.aitta.raft.Entry;
+import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
+import io.aitta.raft.Term;
+import io.aitta.storage.journal.JournalException;
 import io.aitta.storage.rocksdb.ReplicaStore;
-import io.aitta.storage.rocksdb.StoreException;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 
-/** A replica's store that has only the changes of its entries. It cannot read keys or make snapshots. */
-public final class FakeReplicaStore implements ReplicaStore {
-    private final TreeMap<Long, StoredChanges> entries = new TreeMap<>();
+/** A replica's store and binlog that have only the changes of its entries. It cannot read keys or make snapshots. */
+public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
+    private final TreeMap<Long, byte[]> entries = new TreeMap<>();
     private long applied;
     private long keptAfter;
     private long corruptTo;
@@ -37,13 +41,13 @@ public final class FakeReplicaStore implements ReplicaStore {
     }
 
     public synchronized long apply(Change... changes) {
-        entries.put(
-                ++applied,
-                StoredChanges.newBuilder()
-                        .setRecordVersion(1)
-                        .addAllChanges(List.of(changes))
-                        .build());
+        entries.put(++applied, EffectsCodec.encode(Effects.newBuilder().addAllChanges(List.of(changes))));
         return applied;
+    }
+
+    /** Adds an entry that was applied to another store. */
+    public synchronized void apply(byte[] entry) {
+        entries.put(++applied, entry);
     }
 
     /** Copies the entries of another store, up to an index. */
@@ -82,33 +86,20 @@ public final class FakeReplicaStore implements ReplicaStore {
     }
 
     @Override
-    public synchronized Optional<Changes> changes(long afterIndex, KeySpan span, int maxBytes) {
+    public synchronized CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo) {
         reads++;
-        if (afterIndex < keptAfter) {
-            return Optional.empty();
-        }
-        if (afterIndex < corruptTo) {
+        if (after >= keptAfter && after < corruptTo) {
             failedReads++;
-            throw new StoreException("a block is corrupt, as the test wants it");
+            return CompletableFuture.failedFuture(new JournalException("a row is corrupt, as the test wants it"));
         }
-        var found = new ArrayList<Changed>();
-        long bytes = 0;
-        for (Map.Entry<Long, StoredChanges> entry :
-                entries.tailMap(afterIndex, false).entrySet()) {
-            var changed = new Changed(entry.getKey(), entry.getValue()).within(span);
-            if (changed.changes().getChangesCount() > 0) {
-                found.add(changed);
-                bytes += changed.changes().getSerializedSize();
-                if (bytes >= maxBytes) {
-                    return Optional.of(new Changes(found, entry.getKey()));
-                }
-            }
-        }
-        return Optional.of(new Changes(found, Math.max(applied, afterIndex)));
+        return CompletableFuture.completedFuture(entries.tailMap(after, false).entrySet().stream()
+                .filter(entry -> entry.getKey() <= upTo.getAppliedIndex())
+                .map(entry -> new Entry(new LogIndex(entry.getKey()), new Term(1), new Command.Data(entry.getValue())))
+                .toList());
     }
 
     @Override
-    public synchronized long changesAfter() {
+    public synchronized long keptAfter() {
         return keptAfter;
     }
 
@@ -154,11 +145,6 @@ public final class FakeReplicaStore implements ReplicaStore {
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public void trimChanges(long keepBytes) {
         throw new UnsupportedOperationException();
     }
 

@@ -21,6 +21,7 @@ public final class FakeReplicas {
             ReplicaStore store) {
         var replica = new LocalReplica(self, partition, front, store, node);
         replica.log = TestInbox.<ReplicaLog.Command>create().getRef();
+        replica.changes().open(store instanceof FakeReplicaStore binlog ? binlog : new FakeReplicaStore());
         node.add(replica);
         return replica;
     }

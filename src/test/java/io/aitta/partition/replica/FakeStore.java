@@ -12,7 +12,6 @@ import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.stream.Stream;
 
@@ -105,19 +104,6 @@ public final class FakeStore implements ReplicaStore {
     public OptionalLong nextExpiryMillis() {
         return OptionalLong.empty();
     }
-
-    @Override
-    public Optional<Changes> changes(long afterIndex, KeySpan span, int maxBytes) {
-        throw new UnsupportedOperationException("changes");
-    }
-
-    @Override
-    public long changesAfter() {
-        return applied;
-    }
-
-    @Override
-    public void trimChanges(long keepBytes) {}
 
     @Override
     public Staging stage() {

@@ -70,7 +70,7 @@ class SnapshotFetcherTest {
                 var to = RocksStore.open(disk.path().resolve("store"), 8 << 20, 4 << 20);
                 var watch = new DiskMonitor(to, List.of(disk.path()), 1 << 20, 80 << 20, capacity -> {})) {
             var random = new Random(1);
-            for (int i = 1; i <= 700; i++) {
+            for (int i = 1; i <= 1400; i++) {
                 byte[] value = new byte[100_000];
                 random.nextBytes(value);
                 Entries.apply(
@@ -90,7 +90,7 @@ class SnapshotFetcherTest {
     private static ReplicaLog.Fetched fetch(
             RocksStore from, RocksStore to, SnapshotLimits limits, BooleanSupplier isReachable) {
         var replicas = new LocalReplicas();
-        replicas.add(replica(from, replicas));
+        replica(from, replicas);
         var server = KIT.spawn(SnapshotServer.create(replicas, new SnapshotLimits(1, 0)));
         var health = FakeHealth.where(node -> isReachable.getAsBoolean());
         assertThat(limits.beginFetch()).isTrue();
@@ -108,6 +108,6 @@ class SnapshotFetcherTest {
     }
 
     private static LocalReplica replica(RocksStore store, LocalReplicas replicas) {
-        return new LocalReplica(N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P), replicas);
+        return FakeReplicas.add(replicas, N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P));
     }
 }

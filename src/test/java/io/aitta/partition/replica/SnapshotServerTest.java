@@ -92,8 +92,7 @@ class SnapshotServerTest {
         assertThat(store.statistics().cacheMisses() - before)
                 .as("blocks read for a chunk of two rows")
                 .isLessThan(50);
-        // Each value is there twice, because the changes for watchers are copied too.
-        assertThat(chunk.totalBytes()).isBetween(30_000_000L, 50_000_000L);
+        assertThat(chunk.totalBytes()).isBetween(15_000_000L, 25_000_000L);
     }
 
     @Test

@@ -23,13 +23,14 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Snapshots from n1 to n2. They are necessary because n1 has removed the beginning of its binlogs. */
+/** Snapshots from n1 to n2. They are necessary because n1 has removed the beginning of its Raft logs. */
 @Tag("slow")
 class SnapshotTransferTest {
     private static final int MIB = 1 << 20;
@@ -88,6 +89,22 @@ class SnapshotTransferTest {
     }
 
     @Test
+    void aSnapshotBringsTheRetainedEntriesForWatchers() {
+        var p = PARTITIONS.get(0);
+        addLearner(p);
+        n2.await("copied", () -> isInstalled(p));
+
+        var copy = n2.replicas.get(p);
+        var keys = new ArrayList<String>();
+        for (long after = 0; after < copy.appliedIndex(); ) {
+            var page = copy.changes().changes(after, copy.store().applyState(), KeySpan.ALL, MIB).orElseThrow();
+            page.entries().forEach(entry -> keys.add(entry.changes().getChanges(0).getKey().toStringUtf8()));
+            after = page.lookedAtTo();
+        }
+        assertThat(keys).isEqualTo(IntStream.range(0, 12).mapToObj(i -> "k" + i).toList());
+    }
+
+    @Test
     void theStoreHasTheMembershipEvenIfItNeverChanged() {
         var applyState = n1.replicas.get(PARTITIONS.get(0)).store().applyState();
         assertThat(BinlogCodec.decode(applyState.getMembership())).isEqualTo(Membership.ofVoters(Statuses.N1));
@@ -104,7 +121,8 @@ class SnapshotTransferTest {
                 .filter(node -> node.replicas().stream()
                         .anyMatch(replica -> replica.receivedBytes() >= VALUE
                                 && replica.receivedBytes() < MIB
-                                && replica.snapshotBytes() >= 3 * MIB))
+                                // An estimate of the 3 MiB of rows.
+                                && replica.snapshotBytes() >= 2 * MIB))
                 .isPresent());
     }
 
@@ -195,7 +213,7 @@ class SnapshotTransferTest {
         limits.fetching.nanosAfter(-(1 << 30), System.nanoTime());
     }
 
-    /** Writes 3 MiB that do not compress, and then removes them from the binlog. */
+    /** Writes 3 MiB that do not compress, and then removes them from the Raft log. */
     private void fill(PartitionId partition) {
         n1.await("primary", () -> n1.isPrimary(partition));
         var random = new Random(partition.partition());

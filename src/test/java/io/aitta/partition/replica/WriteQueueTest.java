@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.node.config.TestSettings;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -135,7 +136,7 @@ class WriteQueueTest {
     }
 
     private static ReplicaLimits limits(int writes, long bytes, int batchOperations, int batchBytes) {
-        return new ReplicaLimits(writes, bytes, 10, batchOperations, batchBytes, 1_000);
+        return new ReplicaLimits(writes, bytes, 10, batchOperations, batchBytes, 1_000, 1 << 20, Duration.ofDays(30));
     }
 
     private static Replica.Write write(long group, int operations, int size) {

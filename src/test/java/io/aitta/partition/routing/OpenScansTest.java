@@ -13,7 +13,6 @@ import io.aitta.storage.rocksdb.ContentDigest;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
 import java.util.HashSet;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
@@ -153,11 +152,6 @@ class OpenScansTest {
         @Override
         public ReplicaStore.Page everything(ByteString after, int maxRows, int maxBytes) {
             throw new AssertionError("nobody reads everything here");
-        }
-
-        @Override
-        public Optional<ReplicaStore.Changes> changes(long afterIndex, int maxBytes) {
-            throw new AssertionError("nobody asks what changed here");
         }
 
         @Override

@@ -9,6 +9,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
 import io.aitta.node.config.CborMessage;
+import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -54,9 +55,9 @@ class ScanMessagesTest {
         }
         survives(new ScanServer.Release(PARTITION, 3));
         var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));
-        var entry = new ReplicaStore.Changed(
+        var entry = new ChangeLog.Changed(
                 4, StoredChanges.newBuilder().addChanges(change).build());
-        survives(new ChangesReply.Page(new ReplicaStore.Changes(List.of(entry), 5), "n1/3", 6, 7, 8));
+        survives(new ChangesReply.Page(new ChangeLog.Changes(List.of(entry), 5), "n1/3", 6, 7, 8));
         survives(new ChangesReply.Forgotten());
         survives(new CountReply.Counted(new ReplicaStore.Estimate(1, 2, true), 3));
         survives(new ScanServer.NoSnapshot());

@@ -2,8 +2,8 @@ package io.aitta.partition.watch;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
+import io.aitta.partition.replica.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
-import io.aitta.storage.rocksdb.ReplicaStore.Changed;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;

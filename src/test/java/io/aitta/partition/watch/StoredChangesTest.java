@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
+import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeStore;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -28,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A watcher that replays the changes of a real store gets the same content as the store. */
+/** A watcher that replays the entries of a real store gets the same content as the store. */
 @Timeout(120)
 class StoredChangesTest {
     private static final PartitionId P = new PartitionId("t", 1, 0);
@@ -44,6 +45,7 @@ class StoredChangesTest {
     private final ChangeNode.Cluster cluster = new ChangeNode.Cluster();
     private ChangeNode here;
     private ChangeNode elsewhere;
+    private final FakeReplicaStore binlog = new FakeReplicaStore();
     private RocksStore store;
     private ReplicaStore replica;
 
@@ -54,7 +56,7 @@ class StoredChangesTest {
         here = new ChangeNode("n1", cluster, kit);
         elsewhere = new ChangeNode("n2", cluster, kit);
         cluster.holders.add(here.id);
-        here.hold(P, replica);
+        here.hold(P, binlog);
     }
 
     @AfterEach
@@ -68,7 +70,9 @@ class StoredChangesTest {
         for (int i = 0; i <= random.nextInt(4); i++) {
             operations.add(operation().build().toByteArray());
         }
-        Entries.apply(replica, 1, operations);
+        byte[] entry = Entries.evaluate(replica, 1, operations).entry();
+        replica.apply(replica.applyState().getAppliedIndex() + 1, 1, entry);
+        binlog.apply(entry);
         here.notifyProgress();
     }
 
@@ -175,9 +179,8 @@ class StoredChangesTest {
         for (int i = 0; i < 300; i++) {
             write();
         }
-        replica.trimChanges(1_000);
-        long oldest = replica.changesAfter();
-        assertThat(oldest).isPositive();
+        long oldest = 280;
+        binlog.forgetUpTo(oldest);
         for (var node : List.of(here, elsewhere)) {
             var late = new Follower(node.access, P, 0, KeySpan.ALL);
             await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(oldest, 300)));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Commands;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TestOperations;
@@ -65,11 +66,13 @@ class ApplyPropertyTest {
 
     record Operation(byte[] bytes, SessionStamp stamp) {}
 
+    private final TreeMap<Integer, byte[]> log = new TreeMap<>();
     private Path directory;
     private RocksStore store;
 
     @BeforeTry
     void begin() throws java.io.IOException {
+        log.clear();
         directory = Files.createTempDirectory("aitta-store");
         store = open(directory.resolve("live"));
     }
@@ -104,11 +107,10 @@ class ApplyPropertyTest {
         var steady = applyEverywhere(entries, copyAt, flushAt, cutAt, (entry, outcomes) -> {});
         long now = steady.applyState().getTimestampMillis();
         var followed = new TreeMap<ByteString, Followed>(ByteString.unsignedLexicographicalComparator());
-        var changes = steady.changes(0, KeySpan.ALL, 1 << 30).orElseThrow();
-        for (var entry : changes.entries()) {
-            entry.changes().getChangesList().forEach(change -> follow(followed, change));
+        assertThat(log).hasSameSizeAs(entries);
+        for (byte[] entry : log.values()) {
+            EffectsCodec.forWatchers(EffectsCodec.decode(entry)).forEach(change -> follow(followed, change));
         }
-        assertThat(changes.lookedAtTo()).isEqualTo(entries.size());
         followed.values().removeIf(value -> value.expires != 0 && value.expires <= now);
         var stored = new TreeMap<ByteString, Followed>(ByteString.unsignedLexicographicalComparator());
         var fields = new HashMap<ByteString, Map<ByteString, ByteString>>();
@@ -224,15 +226,12 @@ class ApplyPropertyTest {
         }
     }
 
-    private static List<Outcome> applyNext(ReplicaStore replica, List<Entry> entries) {
+    private List<Outcome> applyNext(ReplicaStore replica, List<Entry> entries) {
         int index = (int) replica.applyState().getAppliedIndex();
-        return Entries.apply(
-                        replica,
-                        entries.get(index).timestampMillis(),
-                        entries.get(index).bytes())
-                .stream()
-                .map(Writes::parse)
-                .toList();
+        var result = Entries.evaluate(replica, entries.get(index).timestampMillis(), entries.get(index).bytes());
+        replica.apply(index + 1, 1, result.entry());
+        log.putIfAbsent(index + 1, result.entry());
+        return result.outcomes().stream().map(Writes::parse).toList();
     }
 
     private static Map<ByteString, ByteString> readAll(ReplicaStore replica, long now) {

@@ -66,13 +66,8 @@ class ContentDigestTest {
     }
 
     @Test
-    void retainedChangesAndTheGenerationDoNotCount() {
-        both(Writes.set("large", new byte[3 << 20]));
-        both(Writes.set("after", "it"));
-        other.trimChanges(0);
+    void theGenerationDoesNotCount() {
         Planted.value(other, "b", "2");
-        assertThat(other.applyState().getChangesAfter())
-                .isGreaterThan(one.applyState().getChangesAfter());
         assertThat(other.applyState().getGeneration())
                 .isGreaterThan(one.applyState().getGeneration());
         assertThat(read(other, 1 << 20)).isEqualTo(read(one, 1 << 20));

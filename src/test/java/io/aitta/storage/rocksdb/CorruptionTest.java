@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.TestOperations;
+import io.aitta.kv.Operations;
 import io.aitta.partition.replica.FakeStore;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -61,11 +62,6 @@ class CorruptionTest {
                 view.next(null, 1 << 20);
             }
         });
-    }
-
-    @Test
-    void byAWatch() {
-        assertFoundBy(replica -> replica.changes(0, KeySpan.ALL, 1 << 20));
     }
 
     @Test

@@ -4,15 +4,12 @@ import static io.aitta.storage.rocksdb.Writes.apply;
 import static io.aitta.storage.rocksdb.Writes.read;
 import static io.aitta.storage.rocksdb.Writes.set;
 import static io.aitta.storage.rocksdb.Writes.stamp;
-import static io.aitta.storage.rocksdb.Writes.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Random;
-import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -32,7 +29,6 @@ class PowerCutTest {
         // Small buffers are flushed often, at times that the test does not choose.
         try (var store = RocksStore.open(directory, 1 << 20, 256 << 10)) {
             int cutsThatLostSomething = 0;
-            long forgotten = 0;
             for (int step = 1; step <= 3000; step++) {
                 var partition = new PartitionId("t", 1, random.nextInt(5));
                 var replica = store.replica(partition);
@@ -46,10 +42,6 @@ class PowerCutTest {
                                 stamp("client", Long.parseLong(index))),
                         set("key-" + index, index),
                         set("z", index));
-                if (step % 100 == 50) {
-                    replica.trimChanges(1 << 16);
-                    forgotten += replica.changesAfter();
-                }
                 if (step % 997 == 0) {
                     store.drop(partition);
                 }
@@ -58,7 +50,6 @@ class PowerCutTest {
                 }
             }
             assertThat(cutsThatLostSomething).isPositive();
-            assertThat(forgotten).isPositive();
         }
     }
 
@@ -86,13 +77,6 @@ class PowerCutTest {
         expected.forEach((key, value) -> assertThat(read(replica, key)).isEqualTo(value));
         assertThat(read(replica, "key-" + (index + 1))).isNull();
         assertThat(replica.applyState().getRevision()).isEqualTo(3 * index);
-        long forgotten = replica.changesAfter();
-        var changes =
-                replica.changes(forgotten, KeySpan.ofKey(utf8("z")), 1 << 30).orElseThrow();
-        assertThat(changes.lookedAtTo()).isEqualTo(index);
-        assertThat(changes.entries().stream().map(ReplicaStore.Changed::index))
-                .containsExactlyElementsOf(
-                        LongStream.rangeClosed(forgotten + 1, index).boxed().toList());
         if (index > 0) {
             assertThat(read(replica, "z")).isEqualTo(Long.toString(index));
             assertThat(read(replica, "a")).startsWith(index + "-");

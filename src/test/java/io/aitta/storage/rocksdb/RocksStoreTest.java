@@ -188,14 +188,14 @@ class RocksStoreTest {
                 PartitionId.META);
         try (var store = open(directory)) {
             ids.forEach(id -> apply(store.replica(id), set("k", id.toString()), set("\0", "x"), set("\uffff", "y")));
-            ids.forEach(id -> assertThat(Writes.rows(store.replica(id))).hasSize(3 + 1));
+            ids.forEach(id -> assertThat(Writes.rows(store.replica(id))).hasSize(3));
             store.drop(ids.get(0));
         }
         try (var store = open(directory)) {
             assertThat(store.partitions()).containsExactlyInAnyOrderElementsOf(ids.subList(1, ids.size()));
             for (PartitionId id : ids.subList(1, ids.size())) {
                 assertThat(read(store.replica(id), "k")).isEqualTo(id.toString());
-                assertThat(Writes.rows(store.replica(id))).hasSize(3 + 1);
+                assertThat(Writes.rows(store.replica(id))).hasSize(3);
             }
         }
     }

@@ -51,15 +51,7 @@ class RowBytesTest {
                         Map.entry("0000000101" + "00000000" + "03" + "6a", "0a0177" + "1002"),
                         Map.entry("0000000101" + "00000000" + "03" + "6b", "0a0176" + "1001" + "18a408"),
                         // "k" expires at 1060
-                        Map.entry("0000000101" + "00000000" + "04" + "0000000000000424" + "6b", ""),
-                        // entry 2, version 5, at 1000: "k" set to "v", version 1, expires at 1060; "j" to "w", version
-                        // 2; field "f" of "h" to "v", version 3; the session's row; revision 3
-                        Map.entry(
-                                "0000000101" + "00000000" + "05" + "0000000000000002",
-                                "0805" + "10e807" + "1a0d" + "0801" + "12016b" + "1a0176" + "2001" + "28a408" + "1a0a"
-                                        + "0801" + "12016a" + "1a0177" + "2002" + "1a11" + "0806" + "120168" + "2003"
-                                        + "3a06" + "0a0166" + "120176" + "4001" + "2220" + "0a0163" + "221b" + session
-                                        + "2803"));
+                        Map.entry("0000000101" + "00000000" + "04" + "0000000000000424" + "6b", ""));
     }
 
     @Test
@@ -69,13 +61,11 @@ class RowBytesTest {
             Entries.apply(replica, 1000, List.of(Operations.set(utf8("j"), utf8("w"), null)));
             try (var snapshot = replica.view()) {
                 var chunk = snapshot.next(null, 1000);
-                // version 1; two rows: value "j", "w" at version 1; changes of entry 1
+                // version 1; one row: value "j", "w" at version 1
                 assertThat(HexFormat.of().formatHex(chunk.rows()))
-                        .isEqualTo("0801" + "120b" + "0a02036a" + "1205" + "0a01771001" + "1220" + "0a09"
-                                + "050000000000000001" + "1213" + "0805" + "10e807" + "1a0a" + "0801" + "12016a"
-                                + "1a0177" + "2001" + "2801");
-                assertThat(HexFormat.of().formatHex(chunk.lastRow())).isEqualTo("050000000000000001");
-                assertThat(Integer.toHexString(chunk.checksum())).isEqualTo("9d0e5663");
+                        .isEqualTo("0801" + "120b" + "0a02036a" + "1205" + "0a01771001");
+                assertThat(HexFormat.of().formatHex(chunk.lastRow())).isEqualTo("036a");
+                assertThat(Integer.toHexString(chunk.checksum())).isEqualTo("d6d18472");
             }
         }
     }

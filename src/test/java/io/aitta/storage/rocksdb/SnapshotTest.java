@@ -117,10 +117,8 @@ class SnapshotTest {
         apply(from, set("large", new byte[100_000]));
         try (var snapshot = from.view()) {
             var tiny = chunks(snapshot, 1);
-            assertThat(tiny)
-                    .as("session rows, values and changes")
-                    .hasSize(50 + 51 + 51)
-                    .allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk)).hasSize(1));
+            assertThat(tiny).as("session rows and values").hasSize(50 + 51).allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk))
+                    .hasSize(1));
             assertThat(chunks(snapshot, 1 << 20)).hasSize(1);
         }
     }
@@ -131,7 +129,7 @@ class SnapshotTest {
         try (var snapshot = from.view()) {
             assertThat(chunks(snapshot, 10_000))
                     .filteredOn(chunk -> chunk.rows().length > 10_500)
-                    .hasSize(2)
+                    .hasSize(1)
                     .allSatisfy(chunk -> assertThat(Rows.rowsIn(chunk)).hasSize(1));
         }
     }
@@ -176,10 +174,10 @@ class SnapshotTest {
             var staging = to.stage();
             chunks(snapshot, 100).forEach(staging::write);
             assertThat(read(to, "key-1")).isEqualTo("stale");
-            assertThat(rows(to)).hasSize(2 + 1);
+            assertThat(rows(to)).hasSize(2);
             staging.discard();
             staging.discard();
-            assertThat(rows(to)).hasSize(2 + 1);
+            assertThat(rows(to)).hasSize(2);
             assertThatThrownBy(() -> staging.install(snapshot.applyState())).isInstanceOf(IllegalStateException.class);
         }
     }

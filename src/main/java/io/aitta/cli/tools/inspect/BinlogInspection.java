@@ -23,7 +23,7 @@ import java.util.function.BiConsumer;
 /**
  * Checks the binlog of one replica. From the newest checkpoint on, every row must have the right checksum and follow
  * from the rows before it. The log must also agree with what the store has applied. Older rows, which are kept for
- * replicas that lag behind, are only decoded.
+ * watches and for replicas that lag behind, are only decoded.
  */
 final class BinlogInspection {
     /** The number of Pekko's serializer for byte arrays, which writes all rows. */
@@ -193,7 +193,7 @@ final class BinlogInspection {
     }
 
     private static void checkEntries(BinlogEvent event) {
-        if (!(event instanceof BinlogEvent.Appended appended)) {
+        if (!(event instanceof BinlogEvent.WithEntries appended)) {
             return;
         }
         LogIndex before = null;

@@ -17,12 +17,12 @@ import java.util.List;
  * A log entry, or another row of a binlog, as text for people. It has the sizes of values instead of the values.
  *
  * @param index the log index; 0: the row does not concern an entry
- * @param kind noop, data, membership, bootstrap, ballot, vote lost, checkpoint or snapshot
+ * @param kind noop, data, membership, bootstrap, ballot, vote lost, checkpoint, retention or snapshot
  * @param what one line for each change, or one line with the details
  */
 public record EntryDump(String partition, long row, long index, long term, String kind, List<String> what) {
     static List<EntryDump> of(String partition, long row, BinlogEvent event) {
-        if (event instanceof BinlogEvent.Appended appended) {
+        if (event instanceof BinlogEvent.WithEntries appended) {
             return appended.entries().stream()
                     .map(entry -> of(partition, row, entry))
                     .toList();
@@ -42,6 +42,10 @@ public record EntryDump(String partition, long row, long index, long term, Strin
         if (event instanceof BinlogEvent.CheckpointTaken taken) {
             return one(
                     partition, row, taken.index(), taken.term(), "checkpoint", "kept from entry " + taken.keepFrom());
+        }
+        if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
+            String what = trimmed.to().equals(LogIndex.ZERO) ? "nothing removed" : "removed up to entry " + trimmed.to();
+            return one(partition, row, LogIndex.ZERO, Term.ZERO, "retention", what);
         }
         var installed = (BinlogEvent.SnapshotInstalled) event;
         return one(partition, row, installed.index(), installed.term(), "snapshot", installed.membership());

@@ -97,7 +97,6 @@ public final class Inspection {
                 replica.fields(),
                 replica.sessions(),
                 replica.expiry(),
-                replica.changes(),
                 replica.bytes());
     }
 }

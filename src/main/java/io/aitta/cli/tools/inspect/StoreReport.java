@@ -22,6 +22,5 @@ public record StoreReport(List<Replica> replicas, List<Defect> problems, long pr
             long fields,
             long sessions,
             long expiry,
-            long changes,
             long bytes) {}
 }

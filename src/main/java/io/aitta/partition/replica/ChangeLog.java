@@ -1,0 +1,184 @@
+package io.aitta.partition.replica;
+
+import io.aitta.kv.EffectsCodec;
+import io.aitta.kv.KeySpan;
+import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.raft.Command;
+import io.aitta.raft.Entry;
+import io.aitta.storage.journal.History;
+import io.aitta.storage.journal.JournalException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The applied entries of one replica, for watches, incremental backups and snapshot transfers. The newest ones are read
+ * from memory and the others from the binlog, both without a message to the replica.
+ *
+ * <p>Thread-safe. The public methods block while the binlog is read or replayed, so they are for the threads that do
+ * bulk work. They throw {@link JournalException} if that fails or takes more than {@link #TIMEOUT_SECONDS}.
+ */
+public final class ChangeLog {
+    private static final int TIMEOUT_SECONDS = 5;
+
+    /** The approximate memory that an entry needs here, apart from its data. */
+    private static final int ENTRY_MEMORY = 128;
+
+    /** @param lookedAtTo the index up to which entries were searched, which is the {@code after} of the next call */
+    public record Changes(List<Changed> entries, long lookedAtTo) {}
+
+    /** The changes of one entry in the span. */
+    public record Changed(long index, StoredChanges changes) {
+        /** The same entry with only its changes in a span. Of a removed range, only the part in the span is left. */
+        public Changed within(KeySpan span) {
+            if (span.equals(KeySpan.ALL)) {
+                return this;
+            }
+            var inside = changes.toBuilder().clearChanges();
+            for (var change : changes.getChangesList()) {
+                if (change.getKind() == Change.Kind.RANGE_DELETED) {
+                    var part = new KeySpan(change.getKey(), change.getTo()).intersection(span);
+                    if (!part.isEmpty()) {
+                        inside.addChanges(change.toBuilder().setKey(part.from()).setTo(part.to()));
+                    }
+                } else if (span.contains(change.getKey())) {
+                    inside.addChanges(change);
+                }
+            }
+            return new Changed(index, inside.build());
+        }
+    }
+
+    /** The entries on disk. */
+    interface Source {
+        /** See {@link History#keptAfter}. */
+        long keptAfter();
+
+        /** See {@link ChangeLog#entriesAfter}. */
+        CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo);
+    }
+
+    /** Incomplete while the binlog may disagree with the store: before its replay, and while a snapshot is installed. */
+    private volatile CompletableFuture<Source> source = new CompletableFuture<>();
+
+    /** Consecutive entries by index. They share their data with the Raft log. Guarded by {@code this}. */
+    private final TreeMap<Long, Entry> recent = new TreeMap<>();
+
+    private long recentBytes;
+
+    /**
+     * The changes that entries after {@code after} made in a span, in the log's order. Entries without changes in the
+     * span are left out. One call searches about {@link History#PIECE_BYTES}, so the result may be empty although more
+     * changes follow.
+     *
+     * @param upTo an apply state that the replica's store has had; later entries are left out
+     * @param maxBytes maximum size. Only the changes of a single entry, which are never divided, may be larger
+     * @return empty if the entry after {@code after} is no longer retained
+     */
+    public Optional<Changes> changes(long after, ApplyStateRecord upTo, KeySpan span, int maxBytes) {
+        if (after >= upTo.getAppliedIndex()) {
+            return Optional.of(new Changes(List.of(), after));
+        }
+        var entries = await(entriesAfter(after, upTo));
+        if (entries.isEmpty() || entries.get(0).index().value() != after + 1) {
+            return Optional.empty();
+        }
+        var found = new ArrayList<Changed>();
+        long bytes = 0;
+        long lookedAtTo = after;
+        for (var entry : entries) {
+            var inside = changesOf(entry).within(span);
+            if (inside.changes().getChangesCount() > 0) {
+                bytes += inside.changes().getSerializedSize();
+                if (bytes > maxBytes && !found.isEmpty()) {
+                    break;
+                }
+                found.add(inside);
+            }
+            lookedAtTo = inside.index();
+        }
+        return Optional.of(new Changes(found, lookedAtTo));
+    }
+
+    private static Changed changesOf(Entry entry) {
+        var changes = StoredChanges.newBuilder();
+        if (entry.command() instanceof Command.Data data) {
+            var effects = EffectsCodec.decode(data.batch());
+            changes.setTimestampMillis(effects.getTimestampMillis()).addAllChanges(EffectsCodec.forWatchers(effects));
+        }
+        return new Changed(entry.index().value(), changes.build());
+    }
+
+    /** The index after which all entries are retained; {@link Long#MAX_VALUE} if there are none. */
+    public long keptAfter() {
+        return await(source).keptAfter();
+    }
+
+    /**
+     * The oldest retained entries after {@code after} and up to an apply state, about {@link History#PIECE_BYTES} of
+     * them. They are consecutive. Empty if there are none. Does not block.
+     */
+    CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo) {
+        var resident = recentAfter(after, upTo);
+        return resident.isEmpty()
+                ? source.thenCompose(binlog -> binlog.entriesAfter(after, upTo))
+                : CompletableFuture.completedFuture(resident);
+    }
+
+    private synchronized List<Entry> recentAfter(long after, ApplyStateRecord upTo) {
+        var last = recent.get(upTo.getAppliedIndex());
+        if (last == null || last.term().value() != upTo.getAppliedTerm() || !recent.containsKey(after + 1)) {
+            return List.of();
+        }
+        var entries = new ArrayList<Entry>();
+        long bytes = 0;
+        for (var entry : recent.tailMap(after, false).values()) {
+            bytes += entry.size();
+            if (entry.index().isAfter(last.index()) || bytes > History.PIECE_BYTES && !entries.isEmpty()) {
+                break;
+            }
+            entries.add(entry);
+        }
+        return entries;
+    }
+
+    private static <T> T await(CompletionStage<T> read) {
+        try {
+            return read.toCompletableFuture().copy().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+        } catch (CompletionException failure) {
+            throw new JournalException("the binlog was not read: " + failure.getCause(), failure.getCause());
+        }
+    }
+
+    // ---- for the replica's thread -------------------------------------------------------------------------------
+
+    /** Called before the store applies the entry. The oldest entries beyond {@code maxBytes} leave the memory. */
+    synchronized void add(Entry entry, long maxBytes) {
+        recent.put(entry.index().value(), entry);
+        recentBytes += ENTRY_MEMORY + entry.size();
+        while (recentBytes > maxBytes) {
+            recentBytes -= ENTRY_MEMORY + recent.pollFirstEntry().getValue().size();
+        }
+    }
+
+    /** Makes readers wait for {@link #open}. */
+    synchronized void suspend() {
+        recent.clear();
+        recentBytes = 0;
+        if (source.isDone()) {
+            source = new CompletableFuture<>();
+        }
+    }
+
+    /** Does nothing unless readers wait. */
+    void open(Source binlog) {
+        source.complete(binlog);
+    }
+}

@@ -176,10 +176,13 @@ public final class KeySpace {
         return true;
     }
 
-    /** Deletes a key. This counts as a write even if the key is missing. */
+    /**
+     * Deletes a key. This counts as a write even if the key is missing. An expired row goes too, because a replica whose
+     * clock is behind would still read it.
+     */
     public void delete(ByteString key) {
         hasWritten = true;
-        get(key).ifPresent(old -> delete(key, old, Change.Kind.DELETE));
+        row(key).ifPresent(old -> delete(key, old, isExpired(old) ? Change.Kind.EXPIRED : Change.Kind.DELETE));
     }
 
     private void delete(ByteString key, StoredValue old, Change.Kind kind) {

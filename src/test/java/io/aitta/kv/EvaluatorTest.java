@@ -1,4 +1,5 @@
 package io.aitta.kv;
+import io.aitta.proto.record.v1.GetOperation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -66,6 +67,15 @@ class EvaluatorTest {
                     .hasSizeGreaterThan(1)
                     .allMatch(entry -> entry.length <= SizeLimits.OPERATION_CHANGES + 100);
         }
+    }
+
+    @Test
+    void aKeyThatIsDeletedAfterItsExpiryIsGoneForASlowerClockToo() {
+        state.apply(1000, setFor("a", "1", 50));
+
+        assertThat(existed(state.apply(1060, delete("a")))).containsExactly(false);
+
+        assertThat(state.get(GetOperation.newBuilder().setKey(bytes("a")).build(), 1040).hasValue()).isFalse();
     }
 
     @Test

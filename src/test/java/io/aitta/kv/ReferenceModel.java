@@ -311,13 +311,10 @@ final class ReferenceModel {
         return expiry(isNamed ? timeToLive : table.getDefaultTimeToLiveMillis());
     }
 
-    /** Does not remove an expired value, which counts as missing: the removal of expired keys must still find it. */
     void delete(ByteString key) {
-        if (current(key).isPresent()) {
-            unindex(key);
-            cells.remove(key);
-            hashes.remove(key);
-        }
+        unindex(key);
+        cells.remove(key);
+        hashes.remove(key);
     }
 
     private long append(ByteString key, ByteString bytes, long version) throws RejectedByModel {

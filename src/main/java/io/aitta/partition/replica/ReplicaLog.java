@@ -295,10 +295,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     private void readLog(
             NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<EventRow>, Command> then) {
-        context.pipeToSelf(
-                replicaContext
-                        .binlogs()
-                        .read(persistenceId().id(), state.rowOf(from), state.sequenceNumber(), maxBytes),
+        // Later rows hold no entries of the log, but may hold the history of aborted snapshot transfers.
+        long lastRow = state.rowOf(state.durable().log().lastIndex());
+        context.pipeToSelf(replicaContext.binlogs().read(persistenceId().id(), state.rowOf(from), lastRow, maxBytes),
                 (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(peer, from, failure));
     }
 

@@ -174,7 +174,8 @@ final class Cli implements AutoCloseable {
     }
 
     private void use(String table) {
-        defaults = new CliSettings(defaults.endpoints(), defaults.security(), table, defaults.output(), defaults.timeout());
+        defaults = new CliSettings(
+                defaults.endpoints(), defaults.security(), table, defaults.output(), defaults.timeout());
     }
 
     /** Returns the table for commands that do not name one. */

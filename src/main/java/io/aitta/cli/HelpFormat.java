@@ -112,7 +112,8 @@ final class HelpFormat {
     private static String commandsByGroup(Help help) {
         var text = new StringBuilder();
         for (Subcommands.Group group : Subcommands.GROUPS) {
-            text.append(commands(help, group.heading(), group.commands().stream().map(Subcommands::nameOf)));
+            text.append(
+                    commands(help, group.heading(), group.commands().stream().map(Subcommands::nameOf)));
         }
         return text + commands(help, "Aliases", Subcommands.ALIASES.stream().map(Subcommands.Alias::name));
     }

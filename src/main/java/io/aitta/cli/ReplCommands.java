@@ -63,8 +63,8 @@ final class ReplCommands {
             for (String word : words) {
                 CommandLine next = command.getSubcommands().get(word);
                 if (next == null) {
-                    throw CommandException.badInput("there is no command " + Text.quote(String.join(" ", words))
-                            + "; 'aitta help' lists them");
+                    throw CommandException.badInput(
+                            "there is no command " + Text.quote(String.join(" ", words)) + "; 'aitta help' lists them");
                 }
                 command = next;
             }
@@ -98,8 +98,7 @@ final class ReplCommands {
         @Override
         public Integer call() {
             if (!shell.equals("bash") && !shell.equals("zsh")) {
-                throw CommandException.badInput(
-                        "there is a script for bash and for zsh, not for " + Text.quote(shell));
+                throw CommandException.badInput("there is a script for bash and for zsh, not for " + Text.quote(shell));
             }
             // One script for both shells: it finds out which one reads it.
             printText(AutoComplete.bash(spec.root().name(), spec.root().commandLine()));

@@ -199,7 +199,8 @@ public final class AittaTable {
      */
     public AittaFuture<Boolean> expire(ByteString key, Duration timeToLive) {
         if (timeToLive.isZero() || timeToLive.isNegative()) {
-            return AittaFuture.rejected(ErrorReason.BAD_TIME_TO_LIVE, "a time to live must be above zero, not " + timeToLive);
+            return AittaFuture.rejected(
+                    ErrorReason.BAD_TIME_TO_LIVE, "a time to live must be above zero, not " + timeToLive);
         }
         var request =
                 ExpireRequest.newBuilder().setKey(key).setTimeToLiveMillis(Millis.of("a time to live", timeToLive));

@@ -45,7 +45,8 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     Optional<AittaException> absorb(MultiGetResponse reply, boolean doubted) {
         if (reply.getReadsCount() != wanted.length) {
             throw new Unavailable(
-                    ErrorReason.BAD_RESPONSE, reply.getReadsCount() + " results for a request for " + wanted.length + " keys");
+                    ErrorReason.BAD_RESPONSE,
+                    reply.getReadsCount() + " results for a request for " + wanted.length + " keys");
         }
         for (int i = 0; i < wanted.length; i++) {
             outcomes[wanted[i]] = Results.outcome(reply.getReads(i));

@@ -3,8 +3,8 @@ package io.aitta.client;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.proto.v1.BackupGrpc;
-import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadPartitionRequest;
 import io.grpc.ClientCall;
@@ -76,7 +76,8 @@ public final class PartitionStream implements AutoCloseable {
         }
         if (arrival == null) {
             router.stats().failed(node);
-            throw new Unavailable(ErrorReason.DEADLINE_EXCEEDED, node + " sent nothing for " + timeout.toMillis() + " ms");
+            throw new Unavailable(
+                    ErrorReason.DEADLINE_EXCEEDED, node + " sent nothing for " + timeout.toMillis() + " ms");
         }
         if (arrival.end() != null) {
             if (!(arrival.end() instanceof AittaException.Rejected)) {

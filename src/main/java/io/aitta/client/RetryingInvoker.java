@@ -46,7 +46,8 @@ final class RetryingInvoker {
     /** With less time left there is no further attempt. It would time out and hide the error of the attempt before. */
     private static final long MIN_TIME_LEFT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    private static final Set<ErrorReason> NODE_IS_GONE = Set.of(ErrorReason.UNREACHABLE, ErrorReason.STOPPING, ErrorReason.DISK_STALLED);
+    private static final Set<ErrorReason> NODE_IS_GONE =
+            Set.of(ErrorReason.UNREACHABLE, ErrorReason.STOPPING, ErrorReason.DISK_STALLED);
     private static final Duration REFRESH_TIMEOUT = Duration.ofSeconds(2);
 
     private final Transport transport;
@@ -242,7 +243,8 @@ final class RetryingInvoker {
                 if (failure == null) {
                     send();
                 } else if (failure instanceof TimeoutException) {
-                    abort(new Unavailable(ErrorReason.DEADLINE_EXCEEDED, "no node responded in time; the write was not sent"));
+                    abort(new Unavailable(
+                            ErrorReason.DEADLINE_EXCEEDED, "no node responded in time; the write was not sent"));
                 } else if (fetches) {
                     abort(AittaException.of(failure));
                 } else {

@@ -72,7 +72,8 @@ final class Sessions {
                 replace(session, rejected.sessionsFromMillis());
                 return true;
             }
-            boolean staysFull = !renewed && error.reason() == ErrorReason.SESSION_FULL && session.oldest() == acknowledgedBelow;
+            boolean staysFull =
+                    !renewed && error.reason() == ErrorReason.SESSION_FULL && session.oldest() == acknowledgedBelow;
             if (staysFull) {
                 replace(session, 0);
             }

@@ -56,7 +56,10 @@ record KeyWrites(KeySpace keys, TableSettings table) {
 
     AppendResponse append(AppendRequest request) throws Rejected {
         int length = append(request.getKey(), request.getValue());
-        return AppendResponse.newBuilder().setVersion(keys.version()).setLength(length).build();
+        return AppendResponse.newBuilder()
+                .setVersion(keys.version())
+                .setLength(length)
+                .build();
     }
 
     int append(ByteString key, ByteString bytes) throws Rejected {
@@ -66,7 +69,10 @@ record KeyWrites(KeySpace keys, TableSettings table) {
 
     IncrementResponse increment(IncrementRequest request) throws Rejected {
         long sum = increment(request.getKey(), request.getAmount());
-        return IncrementResponse.newBuilder().setVersion(keys.version()).setValue(sum).build();
+        return IncrementResponse.newBuilder()
+                .setVersion(keys.version())
+                .setValue(sum)
+                .build();
     }
 
     long increment(ByteString key, long amount) throws Rejected {
@@ -113,7 +119,8 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         return Strings.get(keys, key).map(value -> {
             var stored = keys.get(key).orElseThrow();
             var previous = PreviousValue.newBuilder().setValue(value).setVersion(stored.getVersion());
-            Value.remainingMillis(stored.getExpiresAtMillis(), keys.nowMillis()).ifPresent(previous::setRemainingMillis);
+            Value.remainingMillis(stored.getExpiresAtMillis(), keys.nowMillis())
+                    .ifPresent(previous::setRemainingMillis);
             return previous.build();
         });
     }

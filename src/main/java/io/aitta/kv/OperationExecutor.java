@@ -29,7 +29,8 @@ final class OperationExecutor {
                 case EXPIRE -> outcome.setExpire(writes.expire(operation.getExpire()));
                 case PERSIST -> outcome.setPersist(writes.persist(operation.getPersist()));
                 case SET_FIELDS -> outcome.setSetFields(writes.setFields(operation.getSetFields()));
-                case TRANSACTION -> outcome.setTransaction(new TransactionExecutor(writes).run(operation.getTransaction()));
+                case TRANSACTION ->
+                    outcome.setTransaction(new TransactionExecutor(writes).run(operation.getTransaction()));
                 case REDIS -> outcome.setRedis(DataCommands.run(operation.getRedis(), keys));
                 case DELETE_RANGE -> outcome.setDeleteRange(deleteRange(operation.getDeleteRange()));
                 case REMOVE_EXPIRED -> outcome.setRemoveExpired(removeExpired(operation.getRemoveExpired()));

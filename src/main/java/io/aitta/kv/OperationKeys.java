@@ -68,7 +68,9 @@ final class OperationKeys {
             // The name and the first argument, which is the key of most commands.
             case REDIS -> {
                 for (var command : operation.getRedis().getCommandsList()) {
-                    command.getArgumentsList().subList(0, Math.min(2, command.getArgumentsCount())).forEach(action);
+                    command.getArgumentsList()
+                            .subList(0, Math.min(2, command.getArgumentsCount()))
+                            .forEach(action);
                 }
             }
             case TRANSACTION -> forEach(operation.getTransaction(), action);

@@ -118,7 +118,8 @@ public final class Operations {
                     Operation.SET_FIELDS_FIELD_NUMBER -> true;
             case Operation.TRANSACTION_FIELD_NUMBER, Operation.REDIS_FIELD_NUMBER ->
                 OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
-                        .filter(operation -> adds(operation.getTransaction()) || DataCommands.adds(operation.getRedis()))
+                        .filter(operation ->
+                                adds(operation.getTransaction()) || DataCommands.adds(operation.getRedis()))
                         .isPresent();
             default -> false;
         };

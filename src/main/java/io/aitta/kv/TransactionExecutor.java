@@ -46,20 +46,23 @@ final class TransactionExecutor {
         var key = OperationKeys.keyOf(operation);
         var result = TransactionResult.newBuilder().setExisted(keys.get(key).isPresent());
         switch (operation.getKindCase()) {
-            case GET -> writes.previous(key).ifPresent(found -> {
-                result.setValue(found.getValue());
-                if (found.hasRemainingMillis()) {
-                    result.setRemainingMillis(found.getRemainingMillis());
-                }
-            });
+            case GET ->
+                writes.previous(key).ifPresent(found -> {
+                    result.setValue(found.getValue());
+                    if (found.hasRemainingMillis()) {
+                        result.setRemainingMillis(found.getRemainingMillis());
+                    }
+                });
             case SET -> {
                 var set = operation.getSet();
                 long timeToLive = writes.timeToLive(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
                 keys.put(key, set.getValue(), keys.expiresAt(timeToLive));
             }
             case DELETE -> keys.delete(key);
-            case APPEND -> result.setLength(writes.append(key, operation.getAppend().getValue()));
-            case INCREMENT -> result.setNumber(writes.increment(key, operation.getIncrement().getAmount()));
+            case APPEND ->
+                result.setLength(writes.append(key, operation.getAppend().getValue()));
+            case INCREMENT ->
+                result.setNumber(writes.increment(key, operation.getIncrement().getAmount()));
             case EXPIRE -> keys.expire(key, keys.expiresAt(operation.getExpire().getTimeToLiveMillis()));
             case PERSIST -> keys.expire(key, 0);
             case KIND_NOT_SET -> throw new AssertionError("an operation without a kind is rejected earlier");

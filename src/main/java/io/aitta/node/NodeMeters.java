@@ -187,10 +187,11 @@ final class NodeMeters {
                 all -> all.current().getTablesList().stream()
                         .mapToDouble(Table::getUnderReplicated)
                         .sum());
-        gauge("aitta.migrations.in.progress", "Moves of replicas in progress in the cluster", view, source -> source.current()
-                .moves()
-                .inProgress()
-                .size());
+        gauge(
+                "aitta.migrations.in.progress",
+                "Moves of replicas in progress in the cluster",
+                view,
+                source -> source.current().moves().inProgress().size());
         gauge(
                 "aitta.orchestrator.here",
                 "1 if the orchestrator runs on this node, else 0",

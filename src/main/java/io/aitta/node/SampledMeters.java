@@ -106,7 +106,10 @@ final class SampledMeters {
                 "Flushes and compactions that failed",
                 sample -> sample.store.backgroundErrors());
         gauge("aitta.store.cache.size.bytes", "Memory in use by the block cache", sample -> sample.store.cacheBytes());
-        gauge("aitta.store.cache.capacity.bytes", "Capacity of the block cache", sample -> sample.store.cacheCapacityBytes());
+        gauge(
+                "aitta.store.cache.capacity.bytes",
+                "Capacity of the block cache",
+                sample -> sample.store.cacheCapacityBytes());
         counter("aitta.store.cache.hits", "Blocks found in the cache", sample -> sample.store.cacheHits());
         counter("aitta.store.cache.misses", "Blocks read from disk", sample -> sample.store.cacheMisses());
         counter(

@@ -151,7 +151,9 @@ public final class FakePartitions implements PartitionAccess {
     private static long bulkBytes(RedisReply reply) {
         return reply.getKind() == RedisReply.Kind.BULK
                 ? reply.getText().size()
-                : reply.getElementsList().stream().mapToLong(FakePartitions::bulkBytes).sum();
+                : reply.getElementsList().stream()
+                        .mapToLong(FakePartitions::bulkBytes)
+                        .sum();
     }
 
     private State state(PartitionId partition) {

@@ -56,7 +56,13 @@ public final class OpenServer implements AutoCloseable {
         admission = new AdmissionControl(limits);
         topology.publish(FakeTopology.of(3, "default", 16));
         var services = new GrpcServer.Services(
-                partitions, changes, new Routing(topology), admin.service, OpenServer::httpService, ready::get, metrics);
+                partitions,
+                changes,
+                new Routing(topology),
+                admin.service,
+                OpenServer::httpService,
+                ready::get,
+                metrics);
         server = GrpcServer.open(system, "127.0.0.1", grpc, admission, protection, services)
                 .toCompletableFuture()
                 .join();

@@ -23,8 +23,8 @@ class CommandCompleterTest {
     private final NameCache tables = new NameCache(this::ask, nanos::get);
     private final NameCache nodes =
             new NameCache(() -> CompletableFuture.completedFuture(List.of("n1", "n2")), nanos::get);
-    private final Cli cli =
-            Cli.forPrompt(new IoStreams(System.in, System.out, System.err, Map.of(), false), CliSettings.defaults(Map.of()));
+    private final Cli cli = Cli.forPrompt(
+            new IoStreams(System.in, System.out, System.err, Map.of(), false), CliSettings.defaults(Map.of()));
     private final CommandCompleter completer =
             new CommandCompleter(cli.commandLine().getCommandSpec(), tables, nodes);
 

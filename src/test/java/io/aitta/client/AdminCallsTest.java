@@ -124,8 +124,8 @@ class AdminCallsTest extends SingleNodeFixture {
     void aRejectionSaysWhy() {
         var request = GetTopologyRequest.newBuilder().setEpoch(epoch() + 99).build();
         assertThatThrownBy(() -> client.admin().getTopology(request))
-                .isInstanceOfSatisfying(
-                        Rejected.class, rejected -> assertThat(rejected.reason()).isEqualTo(ErrorReason.EPOCH_NOT_FOUND));
+                .isInstanceOfSatisfying(Rejected.class, rejected -> assertThat(rejected.reason())
+                        .isEqualTo(ErrorReason.EPOCH_NOT_FOUND));
     }
 
     @Test

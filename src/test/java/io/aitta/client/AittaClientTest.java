@@ -144,8 +144,8 @@ class AittaClientTest extends SingleNodeFixture {
     @Test
     void aRejectionHasItsReasonAndIsNotRetried() {
         var missing = client.table("nosuch");
-        var rejection =
-                catchThrowableOfType(Rejected.class, () -> missing.get(utf8("a")).await());
+        var rejection = catchThrowableOfType(
+                Rejected.class, () -> missing.get(utf8("a")).await());
         assertThat(rejection.reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         assertThat(rejection.kind()).isEqualTo(Rejected.Kind.NOT_FOUND);
         assertThat(rejection).hasMessageContaining("no table 'nosuch'");
@@ -283,7 +283,8 @@ class AittaClientTest extends SingleNodeFixture {
         var writes = table.multiSet(List.of(Map.entry(utf8("a"), utf8("1")), Map.entry(utf8("b"), utf8("2"))))
                 .await();
         assertThat(writes.get(0)).isInstanceOfSatisfying(WriteOutcome.Failed.class, failed -> assertThat(failed.error())
-                .isInstanceOfSatisfying(Rejected.class, e -> assertThat(e.kind()).isEqualTo(Rejected.Kind.BAD_INPUT)));
+                .isInstanceOfSatisfying(
+                        Rejected.class, e -> assertThat(e.kind()).isEqualTo(Rejected.Kind.BAD_INPUT)));
         assertThat(writes.get(1)).isEqualTo(new WriteOutcome.Written(2));
         assertThat(proxy.received(MultiSetRequest.class)).hasSize(1);
     }

@@ -53,8 +53,7 @@ class WriteLimitsTest {
             new GrpcSettings(0, 4096, Duration.ofSeconds(5), Duration.ofSeconds(60), Duration.ofMinutes(2), 9 << 20);
     private static final PartitionId PARTITION = new PartitionId("default", 1, 0);
 
-    private static final WriteReply OVERLOADED =
-            new PartitionAccess.Rejection(ErrorReason.OVERLOADED, "full");
+    private static final WriteReply OVERLOADED = new PartitionAccess.Rejection(ErrorReason.OVERLOADED, "full");
 
     /** Three times the outcomes that a partition keeps for one session. */
     private static final int BURST = 3 * 4_096;

@@ -67,7 +67,8 @@ class LinearizabilityTest {
         Calls seesBoth(String one, String other, long from, long to) {
             var reads = List.<Operation>of(new Operation.Get("{k}1"), new Operation.Get("{k}2"));
             var told = List.of(Response.value(one), Response.value(other));
-            return call(new Operation.Transaction(List.of(), reads, List.of()), from, to, new Response.Steps(true, told));
+            return call(
+                    new Operation.Transaction(List.of(), reads, List.of()), from, to, new Response.Steps(true, told));
         }
 
         Calls unknown(Operation operation, long from) {

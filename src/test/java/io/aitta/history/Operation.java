@@ -78,7 +78,8 @@ public sealed interface Operation {
 
         @Override
         public Transition on(State state, When when) {
-            return new Transition(state, new Response.Value(when.find(state, key).map(State.Held::value)));
+            return new Transition(
+                    state, new Response.Value(when.find(state, key).map(State.Held::value)));
         }
 
         @Override

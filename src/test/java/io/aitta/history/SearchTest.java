@@ -55,7 +55,8 @@ class SearchTest {
                 .as((key, value, time) -> kind(new Operation.Put(key, value, time), Response.NOTHING));
         var exchanges = Combinators.combine(keys, found, values, did)
                 .as((key, expected, value, yes) -> kind(new Operation.Cas(key, expected, value), Response.did(yes)));
-        var deletes = Combinators.combine(keys, Arbitraries.of(Response.did(true), Response.did(false), Response.NOTHING))
+        var deletes = Combinators.combine(
+                        keys, Arbitraries.of(Response.did(true), Response.did(false), Response.NOTHING))
                 .as((key, response) -> kind(new Operation.Delete(key), response));
         var appends = Combinators.combine(keys, values, results)
                 .as((key, suffix, result) -> kind(new Operation.Append(key, suffix), Response.value(result)));

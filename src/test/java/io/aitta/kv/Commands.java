@@ -34,7 +34,11 @@ public final class Commands {
     }
 
     public static RedisRequest multi(List<RedisCommand> commands) {
-        return RedisRequest.newBuilder().setTable(TABLE).setTransaction(true).addAllCommands(commands).build();
+        return RedisRequest.newBuilder()
+                .setTable(TABLE)
+                .setTransaction(true)
+                .addAllCommands(commands)
+                .build();
     }
 
     public static byte[] write(RedisRequest request) {
@@ -52,7 +56,9 @@ public final class Commands {
     /** The elements of a reply as text; null for nil. */
     public static List<String> texts(RedisReply reply) {
         return reply.getElementsList().stream()
-                .map(element -> element.getKind() == RedisReply.Kind.NIL ? null : element.getText().toStringUtf8())
+                .map(element -> element.getKind() == RedisReply.Kind.NIL
+                        ? null
+                        : element.getText().toStringUtf8())
                 .toList();
     }
 }

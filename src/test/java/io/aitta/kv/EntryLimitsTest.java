@@ -27,7 +27,8 @@ class EntryLimitsTest {
     void smallAppendsToALargeValueAreSpreadOverEntriesAndNoneIsRejected() {
         state.apply(1, Operations.set(key(0), LARGE.substring(0, 100_000), null));
 
-        var outcomes = state.apply(2, Collections.nCopies(100, TestOperations.append(key(0), HASH, 0, LARGE.size(), null)));
+        var outcomes =
+                state.apply(2, Collections.nCopies(100, TestOperations.append(key(0), HASH, 0, LARGE.size(), null)));
 
         assertThat(outcomes.stream().map(outcome -> outcome.getAppend().getLength()))
                 .containsExactlyElementsOf(IntStream.rangeClosed(100_001, 100_100)
@@ -64,7 +65,9 @@ class EntryLimitsTest {
     @Test
     void aTransactionThatReadsTooMuchIsStoppedAndHasNoEffect() {
         storeLargeValues(TOO_MANY + 10);
-        var deletes = IntStream.range(0, TOO_MANY + 10).mapToObj(i -> Commands.command("del", key(i))).toList();
+        var deletes = IntStream.range(0, TOO_MANY + 10)
+                .mapToObj(i -> Commands.command("del", key(i)))
+                .toList();
         state.readBytes = 0;
 
         var outcome = state.apply(2, Commands.write(Commands.multi(deletes))).get(0);
@@ -86,8 +89,7 @@ class EntryLimitsTest {
         var ofLongKey = Operations.encode(set, null);
         set.getSetFieldsBuilder().setKey(HASH);
 
-        var outcomes = state.apply(
-                1, ofLongKey, Operations.encode(set, null), Commands.write("copy", HASH, longKey));
+        var outcomes = state.apply(1, ofLongKey, Operations.encode(set, null), Commands.write("copy", HASH, longKey));
 
         assertThat(outcomes.get(0).getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_LARGE);
         assertThat(state.fields().get(HASH)).hasSize(10_000);
@@ -135,7 +137,11 @@ class EntryLimitsTest {
                 Commands.command("setrange", key(1), 499_000, "x"),
                 Commands.command("setrange", key(2), 499_000, "x")));
 
-        var outcome = state.apply(2 * SessionTable.MAX_UNUSED_MILLIS, Operations.encode(Operation.newBuilder().setRedis(transaction), stamp("c", 1).toBuilder().setStartedMillis(5).build()));
+        var outcome = state.apply(
+                2 * SessionTable.MAX_UNUSED_MILLIS,
+                Operations.encode(
+                        Operation.newBuilder().setRedis(transaction),
+                        stamp("c", 1).toBuilder().setStartedMillis(5).build()));
 
         assertThat(outcome).allMatch(Outcome::hasRedis);
         assertThat(state.sessionRows()).hasSize(1);

@@ -1,5 +1,4 @@
 package io.aitta.kv;
-import io.aitta.proto.record.v1.GetOperation;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -7,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.Compare;
@@ -75,7 +75,9 @@ class EvaluatorTest {
 
         assertThat(existed(state.apply(1060, delete("a")))).containsExactly(false);
 
-        assertThat(state.get(GetOperation.newBuilder().setKey(bytes("a")).build(), 1040).hasValue()).isFalse();
+        assertThat(state.get(GetOperation.newBuilder().setKey(bytes("a")).build(), 1040)
+                        .hasValue())
+                .isFalse();
     }
 
     @Test
@@ -327,15 +329,24 @@ class EvaluatorTest {
     }
 
     private static Compare exists(String key, boolean exists) {
-        return Compare.newBuilder().setKey(bytes(key)).setCondition(Condition.newBuilder().setExists(exists)).build();
+        return Compare.newBuilder()
+                .setKey(bytes(key))
+                .setCondition(Condition.newBuilder().setExists(exists))
+                .build();
     }
 
     private static Compare version(String key, long version) {
-        return Compare.newBuilder().setKey(bytes(key)).setCondition(Condition.newBuilder().setVersion(version)).build();
+        return Compare.newBuilder()
+                .setKey(bytes(key))
+                .setCondition(Condition.newBuilder().setVersion(version))
+                .build();
     }
 
     private static Compare value(String key, String value) {
-        return Compare.newBuilder().setKey(bytes(key)).setCondition(Condition.newBuilder().setValue(bytes(value))).build();
+        return Compare.newBuilder()
+                .setKey(bytes(key))
+                .setCondition(Condition.newBuilder().setValue(bytes(value)))
+                .build();
     }
 
     private static TransactionOperation put(String key, String value) {

@@ -31,7 +31,10 @@ class KeyWritesTest {
         assertThat(outcome.getApplied()).isFalse();
         assertThat(outcome.getVersion()).isEqualTo(1);
         assertThat(outcome.getPrevious())
-                .isEqualTo(PreviousValue.newBuilder().setValue(bytes("1")).setVersion(1).build());
+                .isEqualTo(PreviousValue.newBuilder()
+                        .setValue(bytes("1"))
+                        .setVersion(1)
+                        .build());
         assertThat(state.read("k")).contains("1");
         assertThat(state.revision).isEqualTo(1);
         assertThat(state.changes).isEmpty();
@@ -72,7 +75,10 @@ class KeyWritesTest {
         assertThat(kept.getExisted()).isTrue();
         assertThat(kept.getVersion()).isEqualTo(1);
         assertThat(kept.getPrevious())
-                .isEqualTo(PreviousValue.newBuilder().setValue(bytes("1")).setVersion(1).build());
+                .isEqualTo(PreviousValue.newBuilder()
+                        .setValue(bytes("1"))
+                        .setVersion(1)
+                        .build());
         var right = Condition.newBuilder().setValue(bytes("1")).build();
         var removed = apply(3, Operations.delete(bytes("k"), right, true, null)).getDelete();
         assertThat(removed.getApplied()).isTrue();

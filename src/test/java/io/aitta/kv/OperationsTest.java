@@ -20,7 +20,8 @@ class OperationsTest {
         assertThat(Operations.adds(Operations.set(KEY, KEY, SESSION))).isTrue();
         assertThat(Operations.adds(TestOperations.append(KEY, KEY, 0, 100, SESSION)))
                 .isTrue();
-        assertThat(Operations.adds(TestOperations.increment(KEY, 1, 0, SESSION))).isTrue();
+        assertThat(Operations.adds(TestOperations.increment(KEY, 1, 0, SESSION)))
+                .isTrue();
 
         assertThat(Operations.adds(Operations.delete(KEY, SESSION))).isFalse();
         assertThat(Operations.adds(TestOperations.expire(KEY, 1, SESSION))).isFalse();
@@ -45,7 +46,7 @@ class OperationsTest {
         transaction.addElseOperations(set);
         assertThat(Operations.adds(Operations.transaction(transaction.build(), SESSION)))
                 .isTrue();
-        }
+    }
 
     @Test
     void aRedisRequestAddsIfAnyOfItsCommandsDoes() {
@@ -54,8 +55,10 @@ class OperationsTest {
 
         assertThat(Operations.adds(Commands.write(Commands.request(delete)))).isFalse();
         assertThat(Operations.adds(Commands.write(Commands.request(set)))).isTrue();
-        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, delete))))).isFalse();
-        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, set))))).isTrue();
+        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, delete)))))
+                .isFalse();
+        assertThat(Operations.adds(Commands.write(Commands.multi(List.of(delete, set)))))
+                .isTrue();
         assertThat(Operations.adds(Commands.write("nosuch"))).isFalse();
 
         var fields = Operation.newBuilder();

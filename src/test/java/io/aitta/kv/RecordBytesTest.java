@@ -56,7 +56,8 @@ class RecordBytesTest {
         assertThat(hex(Operations.delete(KEY, none, true, null))).isEqualTo("1209" + "1a016b" + "22021000" + "2801");
         assertThat(hex(TestOperations.append(KEY, value, 1000, 512, null)))
                 .isEqualTo("2206" + "1a016b" + "220176" + "7206" + "08e807" + "188004");
-        assertThat(hex(TestOperations.increment(KEY, -2, 1000, null))).isEqualTo("2a05" + "1a016b" + "2003" + "7203" + "08e807");
+        assertThat(hex(TestOperations.increment(KEY, -2, 1000, null)))
+                .isEqualTo("2a05" + "1a016b" + "2003" + "7203" + "08e807");
         assertThat(hex(TestOperations.expire(KEY, 1000, null))).isEqualTo("3206" + "1a016b" + "20e807");
         assertThat(hex(TestOperations.expire(KEY, 0, null))).isEqualTo("5a03" + "1a016b");
         assertThat(hex(Operations.deleteRange(new KeySpan(KEY, value), null))).isEqualTo("3a06" + "0a016b" + "120176");
@@ -79,9 +80,15 @@ class RecordBytesTest {
         var request = operation.getRedisBuilder().setTransaction(true);
         request.addCommandsBuilder().addArguments(KEY).setCursor(name).setMaxItems(2);
         request.addWatchedBuilder().setKey(KEY).setVersion(3);
-        request.getTableBuilder().setDefaultTimeToLiveMillis(1).setMaxKeyBytes(2).setMaxValueBytes(3).setMaxNameBytes(4).setIsDefault(true);
+        request.getTableBuilder()
+                .setDefaultTimeToLiveMillis(1)
+                .setMaxKeyBytes(2)
+                .setMaxValueBytes(3)
+                .setMaxNameBytes(4)
+                .setIsDefault(true);
         assertThat(hex(Operations.encode(operation, null)))
-                .isEqualTo("521f" + "0a08" + "0a016b" + "120166" + "1802" + "120a" + "08011002180320042801" + "1801" + "2205" + "0a016b" + "1003");
+                .isEqualTo("521f" + "0a08" + "0a016b" + "120166" + "1802" + "120a" + "08011002180320042801" + "1801"
+                        + "2205" + "0a016b" + "1003");
 
         var reply = Replies.array()
                 .addElements(Replies.bulk(value))
@@ -95,14 +102,19 @@ class RecordBytesTest {
     @Test
     void theBytesOfATransactionNeverChange() {
         var transaction = TransactionRequest.newBuilder()
-                .addCompares(Compare.newBuilder().setKey(KEY).setCondition(Condition.newBuilder().setVersion(3)))
+                .addCompares(Compare.newBuilder()
+                        .setKey(KEY)
+                        .setCondition(Condition.newBuilder().setVersion(3)))
                 .addThenOperations(TransactionOperation.newBuilder()
                         .setGet(TransactionOperation.Get.newBuilder().setKey(KEY)))
                 .addThenOperations(TransactionOperation.newBuilder()
-                        .setExpire(TransactionOperation.Expire.newBuilder().setKey(KEY).setTimeToLiveMillis(9)))
+                        .setExpire(TransactionOperation.Expire.newBuilder()
+                                .setKey(KEY)
+                                .setTimeToLiveMillis(9)))
                 .addElseOperations(TransactionOperation.newBuilder()
-                        .setIncrement(
-                                TransactionOperation.Increment.newBuilder().setKey(KEY).setAmount(1)))
+                        .setIncrement(TransactionOperation.Increment.newBuilder()
+                                .setKey(KEY)
+                                .setAmount(1)))
                 .addElseOperations(TransactionOperation.newBuilder()
                         .setAppend(TransactionOperation.Append.newBuilder().setKey(KEY)))
                 .build();

@@ -52,7 +52,8 @@ class RedisCommandsTest {
     @Test
     void anOperationOnTheWrongTypeIsRejectedAndChangesNothing() {
         run("hset", H, "a", 1);
-        for (String wrong : List.of("incr h", "set h v GET", "set h v IFEQ 1", "getdel h", "getex h PX 5", "append h v")) {
+        for (String wrong :
+                List.of("incr h", "set h v GET", "set h v IFEQ 1", "getdel h", "getex h PX 5", "append h v")) {
             assertThat(run((Object[]) wrong.split(" ")).getReason()).as(wrong).isEqualTo(ErrorReason.WRONG_TYPE);
         }
         for (byte[] wrong : List.of(
@@ -171,10 +172,11 @@ class RedisCommandsTest {
     @Test
     void theCommandsOfATransactionRunThoughOneFails() {
         run("set", "text", "x");
-        var transaction = multi(List.of(command("hset", H, "a", 1), command("incr", "text"), command("hget", H, "a")))
-                .toBuilder()
-                .addWatched(WatchedKey.newBuilder().setKey(bytes("text")).setVersion(1))
-                .build();
+        var transaction =
+                multi(List.of(command("hset", H, "a", 1), command("incr", "text"), command("hget", H, "a"))).toBuilder()
+                        .addWatched(
+                                WatchedKey.newBuilder().setKey(bytes("text")).setVersion(1))
+                        .build();
 
         var replies = apply(write(transaction)).getRedis();
 

@@ -45,7 +45,9 @@ final class RedisModel {
     }
 
     private RedisReply reply(RedisCommand command) {
-        var words = command.getArgumentsList().stream().map(ByteString::toStringUtf8).toList();
+        var words = command.getArgumentsList().stream()
+                .map(ByteString::toStringUtf8)
+                .toList();
         try {
             return words.get(0).startsWith("h") ? ofHash(command, words) : ofKey(command.getArgumentsList(), words);
         } catch (RejectedByModel rejected) {
@@ -66,7 +68,8 @@ final class RedisModel {
             }
             case "set" -> set(key, arguments.get(2), words.subList(3, words.size()));
             case "msetnx" -> {
-                boolean areMissing = old.isEmpty() && state.current(arguments.get(3)).isEmpty();
+                boolean areMissing =
+                        old.isEmpty() && state.current(arguments.get(3)).isEmpty();
                 if (areMissing) {
                     put(key, arguments.get(2), defaultExpiry());
                     put(arguments.get(3), arguments.get(4), defaultExpiry());
@@ -83,7 +86,9 @@ final class RedisModel {
             case "del" -> delete(key, Replies.flag(old.isPresent()));
             case "getdel" -> delete(key, Replies.bulkOrNil(string(key)));
             case "delifeq" ->
-                string(key).equals(Optional.of(arguments.get(2))) ? delete(key, Replies.flag(true)) : Replies.flag(false);
+                string(key).equals(Optional.of(arguments.get(2)))
+                        ? delete(key, Replies.flag(true))
+                        : Replies.flag(false);
             case "getex" -> {
                 var value = string(key);
                 expire(key, words.size() == 3 ? 0 : Long.parseLong(words.get(3)));
@@ -99,7 +104,8 @@ final class RedisModel {
     private RedisReply set(ByteString key, ByteString value, List<String> options) throws RejectedByModel {
         var previous = options.contains("GET") ? Replies.bulkOrNil(string(key)) : Replies.NIL;
         if (options.contains(state.current(key).isPresent() ? "NX" : "XX")
-                || options.contains("IFEQ") && !string(key).map(ByteString::toStringUtf8).equals(after(options, "IFEQ"))) {
+                || options.contains("IFEQ")
+                        && !string(key).map(ByteString::toStringUtf8).equals(after(options, "IFEQ"))) {
             return previous;
         }
         long expires = options.contains("KEEPTTL")
@@ -136,7 +142,8 @@ final class RedisModel {
             throw new RejectedByModel("NOT_A_NUMBER");
         }
         var sum = new BigDecimal(text).setScale(17, RoundingMode.HALF_EVEN).add(new BigDecimal(amount));
-        return ByteString.copyFromUtf8(sum.signum() == 0 ? "0" : sum.stripTrailingZeros().toPlainString());
+        return ByteString.copyFromUtf8(
+                sum.signum() == 0 ? "0" : sum.stripTrailingZeros().toPlainString());
     }
 
     private static RedisReply number(String command, ByteString sum) {
@@ -201,7 +208,9 @@ final class RedisModel {
                 yield put(key, hash, Replies.integer(hash.size() - before));
             }
             case "hsetnx" ->
-                hash.putIfAbsent(rest.get(0), rest.get(1)) == null ? put(key, hash, Replies.flag(true)) : Replies.flag(false);
+                hash.putIfAbsent(rest.get(0), rest.get(1)) == null
+                        ? put(key, hash, Replies.flag(true))
+                        : Replies.flag(false);
             case "hdel" -> {
                 rest.forEach(hash::remove);
                 var removed = Replies.integer(before - hash.size());
@@ -212,9 +221,12 @@ final class RedisModel {
                 hash.put(rest.get(0), sum);
                 yield put(key, hash, number(words.get(0), sum));
             }
-            case "hmget" -> Replies.array()
-                    .addAllElements(rest.stream().map(name -> Replies.bulkOrNil(Optional.ofNullable(hash.get(name)))).toList())
-                    .build();
+            case "hmget" ->
+                Replies.array()
+                        .addAllElements(rest.stream()
+                                .map(name -> Replies.bulkOrNil(Optional.ofNullable(hash.get(name))))
+                                .toList())
+                        .build();
             case "hgetall", "hkeys" -> part(command, hash, words.get(0).equals("hgetall"));
             default -> throw new AssertionError(words);
         };

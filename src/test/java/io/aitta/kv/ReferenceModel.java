@@ -46,6 +46,7 @@ final class ReferenceModel {
 
     /** The settings that came with the current operation. */
     private TableSettings table;
+
     TreeSet<ExpiryEntry> expiryIndex = new TreeSet<>(Comparator.comparingLong(ExpiryEntry::expiresAtMillis)
             .thenComparing(ExpiryEntry::key, ByteString.unsignedLexicographicalComparator()));
 
@@ -110,7 +111,11 @@ final class ReferenceModel {
                 }
                 boolean holds = !set.hasCondition() || holds(set.getCondition(), old);
                 if (holds) {
-                    store(set.getKey(), set.getValue(), next, expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis()));
+                    store(
+                            set.getKey(),
+                            set.getValue(),
+                            next,
+                            expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis()));
                     revision = next;
                 }
                 var response = outcome.getSetBuilder()
@@ -125,7 +130,9 @@ final class ReferenceModel {
                     requireValue(old);
                 }
                 var response = outcome.getDeleteBuilder().setExisted(old.isPresent());
-                old.filter(value -> delete.getReturnPrevious()).map(this::previous).ifPresent(response::setPrevious);
+                old.filter(value -> delete.getReturnPrevious())
+                        .map(this::previous)
+                        .ifPresent(response::setPrevious);
                 if (delete.hasCondition() && !holds(delete.getCondition(), old)) {
                     response.setVersion(versionOf(old, 0));
                 } else {
@@ -136,18 +143,24 @@ final class ReferenceModel {
             }
             case APPEND -> {
                 outcome.getAppendBuilder()
-                        .setLength(append(operation.getAppend().getKey(), operation.getAppend().getValue(), next))
+                        .setLength(append(
+                                operation.getAppend().getKey(),
+                                operation.getAppend().getValue(),
+                                next))
                         .setVersion(next);
                 revision = next;
             }
             case INCREMENT -> {
                 var increment = operation.getIncrement();
-                outcome.getIncrementBuilder().setVersion(next).setValue(increment(increment.getKey(), increment.getAmount(), next));
+                outcome.getIncrementBuilder()
+                        .setVersion(next)
+                        .setValue(increment(increment.getKey(), increment.getAmount(), next));
                 revision = next;
             }
             case EXPIRE -> {
                 var expire = operation.getExpire();
-                var response = outcome.getExpireBuilder().setExisted(current(expire.getKey()).isPresent());
+                var response = outcome.getExpireBuilder()
+                        .setExisted(current(expire.getKey()).isPresent());
                 if (expire(expire.getKey(), expiry(expire.getTimeToLiveMillis()), next)) {
                     revision = next;
                 }
@@ -186,7 +199,9 @@ final class ReferenceModel {
         var old = current(set.getKey());
         var hash = hash(old, set.getKey());
         set.getFieldsList().forEach(field -> hash.put(field.getName(), field.getValue()));
-        long expires = old.isPresent() ? old.get().getExpiresAtMillis() : expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
+        long expires = old.isPresent()
+                ? old.get().getExpiresAtMillis()
+                : expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis());
         store(set.getKey(), hash, version, expires);
         revision = version;
         outcome.getSetFieldsBuilder().setVersion(version);
@@ -240,7 +255,8 @@ final class ReferenceModel {
         long next = revision + 1;
         boolean wrote = false;
         var response = outcome.getTransactionBuilder().setSucceeded(holds);
-        for (TransactionOperation write : holds ? transaction.getThenOperationsList() : transaction.getElseOperationsList()) {
+        for (TransactionOperation write :
+                holds ? transaction.getThenOperationsList() : transaction.getElseOperationsList()) {
             var result = TransactionResult.newBuilder();
             try {
                 wrote |= write(write, next, result);
@@ -258,21 +274,30 @@ final class ReferenceModel {
         }
     }
 
-    private boolean write(TransactionOperation write, long version, TransactionResult.Builder result) throws RejectedByModel {
+    private boolean write(TransactionOperation write, long version, TransactionResult.Builder result)
+            throws RejectedByModel {
         ByteString key;
         boolean wrote = true;
         var before = new TreeMap<>(cells);
         switch (write.getKindCase()) {
             case SET -> {
                 var set = write.getSet();
-                store(set.getKey(), set.getValue(), version, expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis()));
+                store(
+                        set.getKey(),
+                        set.getValue(),
+                        version,
+                        expiry(set.hasTimeToLiveMillis(), set.getTimeToLiveMillis()));
             }
             case DELETE -> delete(write.getDelete().getKey());
-            case APPEND -> result.setLength(append(write.getAppend().getKey(), write.getAppend().getValue(), version));
+            case APPEND ->
+                result.setLength(
+                        append(write.getAppend().getKey(), write.getAppend().getValue(), version));
             case INCREMENT ->
-                result.setNumber(increment(write.getIncrement().getKey(), write.getIncrement().getAmount(), version));
+                result.setNumber(increment(
+                        write.getIncrement().getKey(), write.getIncrement().getAmount(), version));
             case EXPIRE ->
-                wrote = expire(write.getExpire().getKey(), expiry(write.getExpire().getTimeToLiveMillis()), version);
+                wrote = expire(
+                        write.getExpire().getKey(), expiry(write.getExpire().getTimeToLiveMillis()), version);
             case PERSIST -> wrote = expire(write.getPersist().getKey(), 0, version);
             case GET -> {
                 var found = current(write.getGet().getKey());
@@ -304,7 +329,9 @@ final class ReferenceModel {
     }
 
     private Optional<Long> remaining(StoredValue cell) {
-        return Optional.of(cell.getExpiresAtMillis()).filter(at -> at != 0 && at != Long.MAX_VALUE).map(at -> at - now);
+        return Optional.of(cell.getExpiresAtMillis())
+                .filter(at -> at != 0 && at != Long.MAX_VALUE)
+                .map(at -> at - now);
     }
 
     private long expiry(boolean isNamed, long timeToLive) {
@@ -356,7 +383,9 @@ final class ReferenceModel {
 
     boolean expire(ByteString key, long expires, long version) {
         var old = current(key).filter(cell -> cell.getExpiresAtMillis() != expires);
-        old.ifPresent(cell -> putCell(key, cell.toBuilder().setVersion(version).setExpiresAtMillis(expires).build()));
+        old.ifPresent(cell -> putCell(
+                key,
+                cell.toBuilder().setVersion(version).setExpiresAtMillis(expires).build()));
         return old.isPresent();
     }
 

@@ -44,8 +44,8 @@ class RemovalTest {
     @Test
     void operationsAfterARangeInTheSameBatchSeeNothingOfWhatWasStored() {
         state.apply(1, Operations.set(bytes("n"), bytes("41"), null));
-        var outcomes =
-                state.apply(2, Operations.deleteRange(KeySpan.ALL, null), TestOperations.increment(bytes("n"), 1, 0, null));
+        var outcomes = state.apply(
+                2, Operations.deleteRange(KeySpan.ALL, null), TestOperations.increment(bytes("n"), 1, 0, null));
         assertThat(outcomes.get(1).getIncrement().getValue()).isEqualTo(1);
     }
 
@@ -81,7 +81,8 @@ class RemovalTest {
     @Test
     void anEntryOfATimeThatItsKeyHasNoMoreIsDroppedAndTheKeyStays() {
         state.apply(1000, setFor("later", 10), setFor("never", 10), setFor("gone", 10), setFor("ranged", 10));
-        state.apply(1001, TestOperations.expire(bytes("later"), 100, null), TestOperations.expire(bytes("never"), 0, null));
+        state.apply(
+                1001, TestOperations.expire(bytes("later"), 100, null), TestOperations.expire(bytes("never"), 0, null));
         state.apply(1001, Operations.delete(bytes("gone"), null), deleteRange("ranged", "s"));
         var outcome = removeExpired(1050, 10).getRemoveExpired();
         assertThat(outcome.getRemoved()).isZero();

@@ -221,7 +221,8 @@ class SemanticsPropertyTest {
         var timePasses = Arbitraries.frequency(Tuple.of(6, 0L), Tuple.of(2, 1L), Tuple.of(2, 10L), Tuple.of(1, 40L));
         return Combinators.combine(
                         Combinators.combine(operations(), tables())
-                                .as((operation, table) -> operation.toBuilder().setTable(table).build()),
+                                .as((operation, table) ->
+                                        operation.toBuilder().setTable(table).build()),
                         timePasses,
                         Arbitraries.of(true, false),
                         Arbitraries.of("one", "two").injectNull(0.6),
@@ -270,27 +271,38 @@ class SemanticsPropertyTest {
                                     .build();
                         }),
                 appends().map(append -> operation().setAppend(append).build()),
-                increments().map(increment -> operation().setIncrement(increment).build()),
+                increments()
+                        .map(increment -> operation().setIncrement(increment).build()),
                 expires().map(expire -> operation().setExpire(expire).build()),
-                keys().map(key -> operation().setPersist(PersistRequest.newBuilder().setKey(key)).build())));
+                keys().map(key -> operation()
+                        .setPersist(PersistRequest.newBuilder().setKey(key))
+                        .build())));
     }
 
     private static Arbitrary<Operation> ofRedis() {
         var watched = Combinators.combine(keys(), Arbitraries.longs().between(0, 8))
-                .as((key, version) -> WatchedKey.newBuilder().setKey(key).setVersion(version).build());
-        var transactions = Combinators.combine(commands().list().ofMaxSize(4), watched.list().ofMaxSize(1))
-                .as((commands, keys) -> Commands.multi(commands).toBuilder().addAllWatched(keys).build());
-        return Combinators.combine(
-                        Arbitraries.oneOf(commands().map(Commands::request), transactions), timesToLive())
+                .as((key, version) ->
+                        WatchedKey.newBuilder().setKey(key).setVersion(version).build());
+        var transactions = Combinators.combine(
+                        commands().list().ofMaxSize(4), watched.list().ofMaxSize(1))
+                .as((commands, keys) ->
+                        Commands.multi(commands).toBuilder().addAllWatched(keys).build());
+        return Combinators.combine(Arbitraries.oneOf(commands().map(Commands::request), transactions), timesToLive())
                 .as((request, timeToLive) -> {
-                    var table = Commands.TABLE.toBuilder().setDefaultTimeToLiveMillis(timeToLive).setMaxValueBytes(25);
-                    return operation().setRedis(request.toBuilder().setTable(table)).build();
+                    var table = Commands.TABLE.toBuilder()
+                            .setDefaultTimeToLiveMillis(timeToLive)
+                            .setMaxValueBytes(25);
+                    return operation()
+                            .setRedis(request.toBuilder().setTable(table))
+                            .build();
                 });
     }
 
     private static Arbitrary<RedisCommand> commands() {
         var parts = Combinators.combine(
-                        command("hgetall|hkeys", keys()), fields().injectNull(0.3), Arbitraries.integers().between(0, 3))
+                        command("hgetall|hkeys", keys()),
+                        fields().injectNull(0.3),
+                        Arbitraries.integers().between(0, 3))
                 .as((command, cursor, most) -> {
                     var part = command.toBuilder().setMaxItems(most);
                     return (cursor == null ? part : part.setCursor(cursor)).build();
@@ -329,15 +341,15 @@ class SemanticsPropertyTest {
                                     .map(words -> words.isEmpty() ? List.of() : List.of(words.split(" "))));
         }
         return Combinators.combine(parts)
-                .as(chosen -> Commands.command(chosen.stream().flatMap(List::stream).toArray()));
+                .as(chosen ->
+                        Commands.command(chosen.stream().flatMap(List::stream).toArray()));
     }
 
     private static Arbitrary<SetFieldsRequest> hashSets() {
         var changed = Combinators.combine(fields(), values())
                 .as((name, value) ->
                         HashField.newBuilder().setName(name).setValue(value).build());
-        return Combinators.combine(
-                        keys(), changed.list().ofMinSize(1).ofMaxSize(3), timesToLive())
+        return Combinators.combine(keys(), changed.list().ofMinSize(1).ofMaxSize(3), timesToLive())
                 .as((key, fields, timeToLive) -> SetFieldsRequest.newBuilder()
                         .setKey(key)
                         .addAllFields(fields)
@@ -386,10 +398,11 @@ class SemanticsPropertyTest {
     }
 
     private static Arbitrary<SetRequest> sets() {
-        return Combinators.combine(keys(), values(), timesToLive().injectNull(0.3)).as((key, value, timeToLive) -> {
-            var set = SetRequest.newBuilder().setKey(key).setValue(value);
-            return (timeToLive == null ? set : set.setTimeToLiveMillis(timeToLive)).build();
-        });
+        return Combinators.combine(keys(), values(), timesToLive().injectNull(0.3))
+                .as((key, value, timeToLive) -> {
+                    var set = SetRequest.newBuilder().setKey(key).setValue(value);
+                    return (timeToLive == null ? set : set.setTimeToLiveMillis(timeToLive)).build();
+                });
     }
 
     private static Arbitrary<DeleteRequest> deletes() {
@@ -398,12 +411,16 @@ class SemanticsPropertyTest {
 
     private static Arbitrary<AppendRequest> appends() {
         return Combinators.combine(keys(), values())
-                .as((key, value) -> AppendRequest.newBuilder().setKey(key).setValue(value).build());
+                .as((key, value) ->
+                        AppendRequest.newBuilder().setKey(key).setValue(value).build());
     }
 
     private static Arbitrary<IncrementRequest> increments() {
         return Combinators.combine(keys(), Arbitraries.of(0L, 1L, -1L, Long.MAX_VALUE, Long.MIN_VALUE))
-                .as((key, amount) -> IncrementRequest.newBuilder().setKey(key).setAmount(amount).build());
+                .as((key, amount) -> IncrementRequest.newBuilder()
+                        .setKey(key)
+                        .setAmount(amount)
+                        .build());
     }
 
     private static Arbitrary<ExpireRequest> expires() {
@@ -433,7 +450,8 @@ class SemanticsPropertyTest {
 
     private static Arbitrary<Compare> compares() {
         return Combinators.combine(keys(), conditions())
-                .as((key, condition) -> Compare.newBuilder().setKey(key).setCondition(condition).build());
+                .as((key, condition) ->
+                        Compare.newBuilder().setKey(key).setCondition(condition).build());
     }
 
     private static Arbitrary<ByteString> keys() {

@@ -52,7 +52,9 @@ class SessionTableTest {
     void aTransactionWhoseComparesFailedStaysFailedForItsRetry() {
         var ifAbsent = Operations.transaction(
                 TransactionRequest.newBuilder()
-                        .addCompares(Compare.newBuilder().setKey(bytes("k")).setCondition(Condition.newBuilder().setExists(false)))
+                        .addCompares(Compare.newBuilder()
+                                .setKey(bytes("k"))
+                                .setCondition(Condition.newBuilder().setExists(false)))
                         .addThenOperations(TransactionOperation.newBuilder()
                                 .setSet(TransactionOperation.Set.newBuilder().setKey(bytes("k"))))
                         .build(),
@@ -323,7 +325,9 @@ class SessionTableTest {
                 List.of(
                         TestOperations.append(bytes("a"), bytes("1"), 0, 9, stamp),
                         TestOperations.append(bytes("b"), bytes("1"), 0, 9, stamp)),
-                List.of(TestOperations.increment(bytes("a"), 1, 0, stamp), TestOperations.increment(bytes("b"), 1, 0, stamp)),
+                List.of(
+                        TestOperations.increment(bytes("a"), 1, 0, stamp),
+                        TestOperations.increment(bytes("b"), 1, 0, stamp)),
                 List.of(TestOperations.expire(bytes("a"), 9, stamp), TestOperations.expire(bytes("b"), 9, stamp)),
                 List.of(Operations.delete(bytes("a"), stamp), Operations.delete(bytes("b"), stamp)),
                 List.of(Operations.deleteRange(whole, stamp), Operations.deleteRange(parts, stamp)));

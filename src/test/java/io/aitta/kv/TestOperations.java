@@ -16,13 +16,19 @@ public final class TestOperations {
 
     /** @param condition null: none */
     public static byte[] set(
-            ByteString key, ByteString value, long timeToLiveMillis, Condition condition, boolean returnPrevious, SessionStamp session) {
+            ByteString key,
+            ByteString value,
+            long timeToLiveMillis,
+            Condition condition,
+            boolean returnPrevious,
+            SessionStamp session) {
         var set = SetRequest.newBuilder()
                 .setKey(key)
                 .setValue(value)
                 .setTimeToLiveMillis(timeToLiveMillis)
                 .setReturnPrevious(returnPrevious);
-        return Operations.encode(Operation.newBuilder().setSet(condition == null ? set : set.setCondition(condition)), session);
+        return Operations.encode(
+                Operation.newBuilder().setSet(condition == null ? set : set.setCondition(condition)), session);
     }
 
     public static byte[] append(

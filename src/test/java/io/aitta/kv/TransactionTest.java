@@ -29,9 +29,7 @@ class TransactionTest {
                         result(false, 1).build(),
                         result(true, 1).setNumber(5).build(),
                         result(true, 1).setLength(2).build(),
-                        result(true, 1)
-                                .setValue(bytes("50"))
-                                .build(),
+                        result(true, 1).setValue(bytes("50")).build(),
                         result(true, 0).build(),
                         result(false, 0).build());
         assertThat(state.revision).isEqualTo(1);
@@ -87,7 +85,9 @@ class TransactionTest {
 
     @Test
     void theElseOperationsAreNamedAsSuch() {
-        var never = Compare.newBuilder().setKey(bytes("a")).setCondition(Condition.newBuilder().setExists(true));
+        var never = Compare.newBuilder()
+                .setKey(bytes("a"))
+                .setCondition(Condition.newBuilder().setExists(true));
         var outcome = state.apply(
                         1,
                         TestOperations.transaction(
@@ -111,7 +111,8 @@ class TransactionTest {
         assertThat(outcome.getResultsList())
                 .containsExactly(
                         result(true, 1)
-                                .setValue(bytes("1")).setRemainingMillis(5)
+                                .setValue(bytes("1"))
+                                .setRemainingMillis(5)
                                 .build(),
                         result(false, 0).build(),
                         result(true, 1).build(),
@@ -129,7 +130,8 @@ class TransactionTest {
                                 TransactionRequest.newBuilder()
                                         .addCompares(Compare.newBuilder()
                                                 .setKey(bytes("n"))
-                                                .setCondition(Condition.newBuilder().setExists(false)))
+                                                .setCondition(
+                                                        Condition.newBuilder().setExists(false)))
                                         .addThenOperations(increment("n", 1))
                                         .build(),
                                 null))
@@ -159,7 +161,10 @@ class TransactionTest {
 
     private static byte[] transaction(TransactionOperation... writes) {
         return TestOperations.transaction(
-                512 << 10, TransactionRequest.newBuilder().addAllThenOperations(List.of(writes)).build());
+                512 << 10,
+                TransactionRequest.newBuilder()
+                        .addAllThenOperations(List.of(writes))
+                        .build());
     }
 
     private static TransactionResult.Builder result(boolean existed, long version) {
@@ -188,13 +193,17 @@ class TransactionTest {
 
     private static TransactionOperation increment(String key, long amount) {
         return TransactionOperation.newBuilder()
-                .setIncrement(TransactionOperation.Increment.newBuilder().setKey(bytes(key)).setAmount(amount))
+                .setIncrement(TransactionOperation.Increment.newBuilder()
+                        .setKey(bytes(key))
+                        .setAmount(amount))
                 .build();
     }
 
     private static TransactionOperation expire(String key, long timeToLiveMillis) {
         return TransactionOperation.newBuilder()
-                .setExpire(TransactionOperation.Expire.newBuilder().setKey(bytes(key)).setTimeToLiveMillis(timeToLiveMillis))
+                .setExpire(TransactionOperation.Expire.newBuilder()
+                        .setKey(bytes(key))
+                        .setTimeToLiveMillis(timeToLiveMillis))
                 .build();
     }
 

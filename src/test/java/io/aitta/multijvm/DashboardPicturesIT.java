@@ -39,8 +39,8 @@ class DashboardPicturesIT {
 
     @Test
     void thePicturesOfTheReadme() {
-        var cluster = stage.cluster(
-                        Cluster.Plan.of(3).with("aitta.slow-log.threshold=40ms", "aitta.replica.snapshot-bandwidth=1MiB"))
+        var cluster = stage.cluster(Cluster.Plan.of(3)
+                        .with("aitta.slow-log.threshold=40ms", "aitta.replica.snapshot-bandwidth=1MiB"))
                 .start();
         cluster.awaitWhole();
         var client = cluster.client(CLIENT_LIMIT);

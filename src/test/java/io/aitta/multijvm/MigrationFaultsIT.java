@@ -191,8 +191,9 @@ class MigrationFaultsIT {
                 MigrationPhase.MIGRATION_PHASE_FAILED,
                 MigrationPhase.MIGRATION_PHASE_CANCELLED);
         // Until it is known that the move needs a snapshot, it looks as if it were catching up.
-        var later =
-                wanted == MigrationPhase.MIGRATION_PHASE_SNAPSHOT ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN : wanted;
+        var later = wanted == MigrationPhase.MIGRATION_PHASE_SNAPSHOT
+                ? MigrationPhase.MIGRATION_PHASE_SLOWING_DOWN
+                : wanted;
         Await.until(() -> "move " + id + " comes to " + wanted + "; now " + met, SOON, () -> {
             var phase = commands.migration(id).map(Migration::getPhase).orElse(MigrationPhase.MIGRATION_PHASE_WAITING);
             met.clear();

@@ -1,8 +1,8 @@
 package io.aitta.multijvm;
 
-import io.aitta.history.Response;
 import io.aitta.history.History;
 import io.aitta.history.Operation;
+import io.aitta.history.Response;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -147,7 +147,8 @@ final class RedisMixClient implements Load.Client {
     private boolean expire(String key) {
         var time = someTime();
         return record(
-                new Operation.Expire(key, time.toNanos()), () -> Response.did(redis.pexpire(key, time.toMillis()) == 1));
+                new Operation.Expire(key, time.toNanos()),
+                () -> Response.did(redis.pexpire(key, time.toMillis()) == 1));
     }
 
     private boolean readAll(String... keys) {

@@ -202,7 +202,9 @@ class SecuredIT {
     }
 
     private static String reasonOf(ThrowingCallable call) {
-        return catchThrowable(call) instanceof AittaException failure ? failure.reason().name() : null;
+        return catchThrowable(call) instanceof AittaException failure
+                ? failure.reason().name()
+                : null;
     }
 
     private static AittaClient client(TestCa ca, NodeProcess node, String token) {

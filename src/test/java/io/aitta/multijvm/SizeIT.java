@@ -84,7 +84,8 @@ class SizeIT {
 
     @Test
     void overwritingTheSameKeysDoesNotFillTheDisk() {
-        // The size rises and falls in cycles: the binlog frees whole segments, and the store compacts after four flushes.
+        // The size rises and falls in cycles: the binlog frees whole segments, and the store compacts after four
+        // flushes.
         int roundsOfCycle = 16;
         int roundsToFill = 4;
         int rounds = roundsToFill + 2 * roundsOfCycle;

@@ -1,8 +1,8 @@
 package io.aitta.sim;
 
 import io.aitta.common.NodeId;
-import io.aitta.history.Response;
 import io.aitta.history.Operation;
+import io.aitta.history.Response;
 import io.aitta.raft.LogIndex;
 import java.util.List;
 import java.util.Optional;

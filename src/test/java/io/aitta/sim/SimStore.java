@@ -1,7 +1,7 @@
 package io.aitta.sim;
 
-import io.aitta.history.Response;
 import io.aitta.history.Operation;
+import io.aitta.history.Response;
 import io.aitta.history.State;
 import io.aitta.raft.Command;
 import io.aitta.raft.Entry;

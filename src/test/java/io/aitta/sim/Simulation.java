@@ -3,10 +3,10 @@ package io.aitta.sim;
 import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
-import io.aitta.history.Response;
 import io.aitta.history.History;
 import io.aitta.history.Linearizability;
 import io.aitta.history.Operation;
+import io.aitta.history.Response;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;

@@ -174,8 +174,8 @@ final class CheckRules {
 
     private void draining(String node) {
         Set<NodeId> up = cluster.nodes().stream()
-                .filter(candidate ->
-                        candidate.getState() == NodeState.NODE_STATE_UP || candidate.getState() == NodeState.NODE_STATE_DRAINING)
+                .filter(candidate -> candidate.getState() == NodeState.NODE_STATE_UP
+                        || candidate.getState() == NodeState.NODE_STATE_DRAINING)
                 .map(candidate -> new NodeId(candidate.getId()))
                 .collect(Collectors.toSet());
         String stranded = UnmovableReplicas.on(cluster.topology(), new NodeId(node), up).stream()

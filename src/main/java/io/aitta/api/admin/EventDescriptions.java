@@ -38,8 +38,8 @@ final class EventDescriptions {
         }
         if (event instanceof TopologyEvent.Promoted promoted) {
             return promoted.promoted().stream()
-                    .map(item ->
-                            "the replica of " + name(item.partition()) + " on node " + item.primary() + " became a voter")
+                    .map(item -> "the replica of " + name(item.partition()) + " on node " + item.primary()
+                            + " became a voter")
                     .toList();
         }
         if (event instanceof TopologyEvent.PrimariesPreferred preferred) {

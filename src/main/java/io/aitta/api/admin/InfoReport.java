@@ -49,7 +49,9 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .setStoreBytes(statistics.values().stream()
                         .mapToLong(ofNode -> ofNode.storeBytes().getOrDefault(name, 0L))
                         .sum());
-        var own = partitions.stream().filter(partition -> partition.getTable().equals(name)).toList();
+        var own = partitions.stream()
+                .filter(partition -> partition.getTable().equals(name))
+                .toList();
         status.setWithoutPrimary((int) own.stream()
                 .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());

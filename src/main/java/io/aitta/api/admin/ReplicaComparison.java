@@ -117,7 +117,8 @@ record ReplicaComparison(
                         .map(reported -> reported.digest().state() == Digest.State.FAILED
                                 ? reported
                                 : new NodeDigest(
-                                        reported.node(), Digest.failed("the entry for comparison was not written: " + why)))
+                                        reported.node(),
+                                        Digest.failed("the entry for comparison was not written: " + why)))
                         .toList());
     }
 

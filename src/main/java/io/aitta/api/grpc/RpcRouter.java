@@ -133,7 +133,12 @@ final class RpcRouter {
             var error = rpc.method.isClientStreaming() ? rejection.afterCalls(0) : rejection;
             return reject(request, errorResponse(context, error));
         }
-        return serveSingleRequest(rpc, request, stream, rights, call.chargedTo(stream.account().reserve()))
+        return serveSingleRequest(
+                        rpc,
+                        request,
+                        stream,
+                        rights,
+                        call.chargedTo(stream.account().reserve()))
                 .whenComplete((result, failure) -> ticket.close());
     }
 

@@ -151,7 +151,12 @@ public final class HttpServer {
             if (verdict.rejection().isPresent()) {
                 ApiException why = verdict.rejection().get();
                 services.audit()
-                        .rejected(verdict.who(), AuditLog.from(request), action(wanted), why.reason().name(), why.message());
+                        .rejected(
+                                verdict.who(),
+                                AuditLog.from(request),
+                                action(wanted),
+                                why.reason().name(),
+                                why.message());
                 return api.reject(request, why).thenApply(ApiServer.Responded::response);
             }
             Optional<HttpResponse> now = request.method().equals(HttpMethods.GET)
@@ -231,8 +236,8 @@ public final class HttpServer {
                 .filter(header -> Set.of("cross-site", "same-site").contains(header.value()))
                 .isPresent();
         return otherOrigin || otherSite
-                ? Optional.of(
-                        ApiException.of(ErrorReason.CROSS_SITE_REQUEST, "requests from pages of other sites are rejected"))
+                ? Optional.of(ApiException.of(
+                        ErrorReason.CROSS_SITE_REQUEST, "requests from pages of other sites are rejected"))
                 : Optional.empty();
     }
 

@@ -56,11 +56,11 @@ public record Transactions(Routing routing, RequestValidator checks) {
                         routing,
                         sharedPartition(keys, table),
                         request.getHeader().getEpoch()),
-                checks.fitting(
-                        Operations.encode(operation, RequestValidator.stamp(request.getHeader(), 0))),
+                checks.fitting(Operations.encode(operation, RequestValidator.stamp(request.getHeader(), 0))),
                 checks.acknowledgement(request.getHeader()),
                 request.getComparesCount() == 0 ? SUCCEEDED : Outcome.getDefaultInstance(),
-                (header, outcome) -> outcome.getTransaction().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getTransaction().toBuilder().setHeader(header).build());
     }
 
     /** Returns the key of the operation. */

@@ -39,11 +39,13 @@ public record Writes(Routing routing, RequestValidator checks) {
     private static final Outcome UNKNOWN = Outcome.getDefaultInstance();
 
     /** The outcome of a FAST write without a condition. With one, it is not known yet whether it held. */
-    private static final Outcome SET =
-            Outcome.newBuilder().setSet(SetResponse.newBuilder().setApplied(true)).build();
+    private static final Outcome SET = Outcome.newBuilder()
+            .setSet(SetResponse.newBuilder().setApplied(true))
+            .build();
 
-    private static final Outcome DELETED =
-            Outcome.newBuilder().setDelete(DeleteResponse.newBuilder().setApplied(true)).build();
+    private static final Outcome DELETED = Outcome.newBuilder()
+            .setDelete(DeleteResponse.newBuilder().setApplied(true))
+            .build();
 
     public PartitionRequest.Write<SetResponse> set(SetRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
@@ -54,7 +56,8 @@ public record Writes(Routing routing, RequestValidator checks) {
         return to.write(
                 Operation.newBuilder().setSet(request.toBuilder().clearHeader().clearTable()),
                 request.hasCondition() ? UNKNOWN : SET,
-                (header, outcome) -> outcome.getSet().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getSet().toBuilder().setHeader(header).build());
     }
 
     public PartitionRequest.Write<SetFieldsResponse> setFields(SetFieldsRequest request) {
@@ -68,9 +71,11 @@ public record Writes(Routing routing, RequestValidator checks) {
             checks.value(field.getValue(), "fields", to.table);
         }
         return to.write(
-                Operation.newBuilder().setSetFields(request.toBuilder().clearHeader().clearTable()),
+                Operation.newBuilder()
+                        .setSetFields(request.toBuilder().clearHeader().clearTable()),
                 UNKNOWN,
-                (header, outcome) -> outcome.getSetFields().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getSetFields().toBuilder().setHeader(header).build());
     }
 
     public PartitionRequest.Write<DeleteResponse> delete(DeleteRequest request) {
@@ -79,43 +84,53 @@ public record Writes(Routing routing, RequestValidator checks) {
             checks.condition(request.getCondition(), "condition", to.table);
         }
         return to.write(
-                Operation.newBuilder().setDelete(request.toBuilder().clearHeader().clearTable()),
+                Operation.newBuilder()
+                        .setDelete(request.toBuilder().clearHeader().clearTable()),
                 request.hasCondition() ? UNKNOWN : DELETED,
-                (header, outcome) -> outcome.getDelete().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getDelete().toBuilder().setHeader(header).build());
     }
 
     public PartitionRequest.Write<AppendResponse> append(AppendRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         checks.value(request.getValue(), "value", to.table);
         return to.write(
-                Operation.newBuilder().setAppend(request.toBuilder().clearHeader().clearTable()),
+                Operation.newBuilder()
+                        .setAppend(request.toBuilder().clearHeader().clearTable()),
                 UNKNOWN,
-                (header, outcome) -> outcome.getAppend().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getAppend().toBuilder().setHeader(header).build());
     }
 
     public PartitionRequest.Write<IncrementResponse> increment(IncrementRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         return to.write(
-                Operation.newBuilder().setIncrement(request.toBuilder().clearHeader().clearTable()),
+                Operation.newBuilder()
+                        .setIncrement(request.toBuilder().clearHeader().clearTable()),
                 UNKNOWN,
-                (header, outcome) -> outcome.getIncrement().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getIncrement().toBuilder().setHeader(header).build());
     }
 
     public PartitionRequest.Write<ExpireResponse> expire(ExpireRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         checks.timeToLive(request.getTimeToLiveMillis(), "time_to_live_millis");
         return to.write(
-                Operation.newBuilder().setExpire(request.toBuilder().clearHeader().clearTable()),
+                Operation.newBuilder()
+                        .setExpire(request.toBuilder().clearHeader().clearTable()),
                 UNKNOWN,
-                (header, outcome) -> outcome.getExpire().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getExpire().toBuilder().setHeader(header).build());
     }
 
     public PartitionRequest.Write<PersistResponse> persist(PersistRequest request) {
         var to = new Key(request.getTable(), request.getKey(), request.getHeader());
         return to.write(
-                Operation.newBuilder().setPersist(request.toBuilder().clearHeader().clearTable()),
+                Operation.newBuilder()
+                        .setPersist(request.toBuilder().clearHeader().clearTable()),
                 UNKNOWN,
-                (header, outcome) -> outcome.getPersist().toBuilder().setHeader(header).build());
+                (header, outcome) ->
+                        outcome.getPersist().toBuilder().setHeader(header).build());
     }
 
     /** The checked key, table and header of one write. */

@@ -75,8 +75,7 @@ final class CommandPlanner {
         // A single value is never too large, as with GET.
         if (replyItems > 1) {
             request.requireReplyFits(
-                    replyBytes,
-                    command.split() == DataCommand.Split.NEVER ? Request.FEWER_FIELDS : Request.FEWER_KEYS);
+                    replyBytes, command.split() == DataCommand.Split.NEVER ? Request.FEWER_FIELDS : Request.FEWER_KEYS);
         }
     }
 
@@ -145,7 +144,8 @@ final class CommandPlanner {
     private RedisCommand restrictedTo(List<Integer> positions) {
         var arguments = new ArrayList<ByteString>();
         for (int position : positions) {
-            arguments.addAll(whole.getArgumentsList().subList(position, position + command.keys().step()));
+            arguments.addAll(whole.getArgumentsList()
+                    .subList(position, position + command.keys().step()));
         }
         return command.with(arguments);
     }

@@ -461,7 +461,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             queue.groupIsDone();
             for (Step step : done) {
                 int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
-                int elements = step.outcome == null ? 0 : step.outcome.getRedis().getElementsCount();
+                int elements =
+                        step.outcome == null ? 0 : step.outcome.getRedis().getElementsCount();
                 step.run.outcomeBytes += bytes;
                 hold(step.run, bytes + (long) ELEMENT_OVERHEAD_BYTES * elements);
                 window.readsCompleted(step.isRead() ? 1 : 0, bytes);

@@ -25,8 +25,7 @@ import org.slf4j.LoggerFactory;
 final class Dispatch {
     private static final Logger LOG = LoggerFactory.getLogger(Dispatch.class);
     /** Stands for every command that does not exist. */
-    private static final Command UNKNOWN =
-            new Command("unknown", -1, Right.OPEN, Keys.NONE, false, Dispatch::unknown);
+    private static final Command UNKNOWN = new Command("unknown", -1, Right.OPEN, Keys.NONE, false, Dispatch::unknown);
 
     private static final int ARGUMENTS_SHOWN = 128;
 

@@ -23,14 +23,16 @@ final class HashScans {
     private record Field(ByteString name, ByteString value) {}
 
     private static CommandPlanner read(Request request, boolean withValues) {
-        return new CommandPlanner(request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
+        return new CommandPlanner(
+                request, DataCommands.named(withValues ? "hgetall" : "hkeys"), List.of(request.bytes(1)));
     }
 
     private static List<Field> fieldsOf(RedisReply reply) {
         boolean withValues = reply.getKind() == RedisReply.Kind.MAP;
         var fields = new ArrayList<Field>();
         for (var elements = reply.getElementsList().iterator(); elements.hasNext(); ) {
-            fields.add(new Field(elements.next().getText(), withValues ? elements.next().getText() : ByteString.EMPTY));
+            fields.add(new Field(
+                    elements.next().getText(), withValues ? elements.next().getText() : ByteString.EMPTY));
         }
         return fields;
     }

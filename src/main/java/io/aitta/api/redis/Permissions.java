@@ -63,8 +63,7 @@ final class Permissions {
             query.accept(request.client.caller);
         } catch (AccessDenied denied) {
             audit(request.client, request.command.name(), denied);
-            throw Errors.of(
-                    ApiException.of(denied));
+            throw Errors.of(ApiException.of(denied));
         }
     }
 

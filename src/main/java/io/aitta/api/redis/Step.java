@@ -38,7 +38,8 @@ final class Step {
     }
 
     boolean mayHaveWritten() {
-        return !isRead() && (problem == null ? outcome.hasRedis() && !isError(outcome.getRedis()) : problem.isOutcomeUnknown());
+        return !isRead()
+                && (problem == null ? outcome.hasRedis() && !isError(outcome.getRedis()) : problem.isOutcomeUnknown());
     }
 
     /** The reply of a step that has completed. Throws its error. */

@@ -124,8 +124,9 @@ final class StepRunner {
         private void take(GetReply response, Throwable failure) {
             if (response instanceof GetReply.Found found) {
                 for (int i = 0; i < steps.size(); i++) {
-                    steps.get(i).outcome =
-                            Outcome.newBuilder().setRedis(found.outcomes().get(i).getRedis()).build();
+                    steps.get(i).outcome = Outcome.newBuilder()
+                            .setRedis(found.outcomes().get(i).getRedis())
+                            .build();
                 }
                 done.complete(null);
                 return;

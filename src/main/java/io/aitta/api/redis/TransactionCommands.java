@@ -47,7 +47,8 @@ final class TransactionCommands {
     static Plan watch(Request request) {
         var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1))
                 .steps().stream()
-                .collect(Collectors.groupingBy(step -> step.partition, LinkedHashMap::new, Collectors.toList()));
+                        .collect(
+                                Collectors.groupingBy(step -> step.partition, LinkedHashMap::new, Collectors.toList()));
         return new Plan.Alone(() -> CompletableFuture.allOf(reads.values().stream()
                         .map(steps ->
                                 request.services.runner().run(steps, ReadLevel.STRONG, request.services.deadline()))

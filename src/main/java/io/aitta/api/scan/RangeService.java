@@ -186,8 +186,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
             return "a retry with this sequence cannot remove the rest; send the request with an unused sequence, which"
                     + " also removes keys written in the meantime";
         }
-        if (problem.reason() == ErrorReason.SESSION_EXPIRED
-                || problem.reason() == ErrorReason.SESSION_AHEAD) {
+        if (problem.reason() == ErrorReason.SESSION_EXPIRED || problem.reason() == ErrorReason.SESSION_AHEAD) {
             return "a retry in this session cannot remove the rest; send the request in a new session, which also"
                     + " removes keys written in the meantime";
         }

@@ -262,8 +262,8 @@ final class PartitionReader {
 
     private void checkSnapshot(long atIndex) {
         if (atIndex != position.getIndex()) {
-            throw new IllegalStateException(
-                    "a reading of " + partition + " as of log index " + position.getIndex() + " continued at " + atIndex);
+            throw new IllegalStateException("a reading of " + partition + " as of log index " + position.getIndex()
+                    + " continued at " + atIndex);
         }
     }
 

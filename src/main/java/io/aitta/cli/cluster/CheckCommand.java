@@ -43,8 +43,9 @@ import picocli.CommandLine.Option;
                     + "clients continue. Replicas are read one after the other, limited by "
                     + "aitta.replica.snapshot-bandwidth. The exit code is 1 if replicas differ or cannot be compared."
         },
-        footerHeading = "--deep adds \"deep\":{\"partitions\",\"equal\",\"different\",\"not_compared\",\"problems\":[..]}. A problem is a\n"
-                + "CompareReplicasResponse with \"table\" and \"partition\".",
+        footerHeading =
+                "--deep adds \"deep\":{\"partitions\",\"equal\",\"different\",\"not_compared\",\"problems\":[..]}. A problem is a\n"
+                        + "CompareReplicasResponse with \"table\" and \"partition\".",
         footer = {
             "  aitta check",
             "  aitta check --deep",

@@ -24,8 +24,7 @@ final class DrainCommands {
             AdminCliCommand command, String node, Optional<String> replacement, AdminCliCommand.WaitMixin waiting) {
         boolean wait = waiting.isGiven();
         if (replacement.filter(node::equals).isPresent()) {
-            throw CommandException.badInput(
-                    "node " + Text.quote(node) + " cannot replace itself; name another node");
+            throw CommandException.badInput("node " + Text.quote(node) + " cannot replace itself; name another node");
         }
         ChangeResponse response = start(command, node, replacement.orElse(""));
         if (wait) {

@@ -46,7 +46,8 @@ final class MoveCommands {
             Migration move = response.getMigration();
             if (!wait) {
                 String what = MovesReport.partition(move) + " " + MovesReport.move(move);
-                return printResult("move " + move.getId() + " begun: " + what + ", epoch " + response.getEpoch(), response);
+                return printResult(
+                        "move " + move.getId() + " begun: " + what + ", epoch " + response.getEpoch(), response);
             }
             var progress = new MovesProgress(progress());
             Migration ended = Polling.await(waiting.within(), () -> poll(move, response.getEpoch(), progress));
@@ -258,9 +259,10 @@ final class MoveCommands {
                 return printResult(what + ", epoch " + response.getEpoch(), response);
             }
             print(response, unused -> "");
-            throw CommandException.notFound("not done within " + Durations.format(settings().timeout())
-                    + ", but the transfer continues; 'aitta partition describe " + table + " " + partition
-                    + "' shows its progress");
+            throw CommandException.notFound(
+                    "not done within " + Durations.format(settings().timeout())
+                            + ", but the transfer continues; 'aitta partition describe " + table + " " + partition
+                            + "' shows its progress");
         }
     }
 }

@@ -39,7 +39,8 @@ final class MovesProgress {
         if (display.isTerminal()) {
             display.show(results, summary + "\n" + table(running));
         } else {
-            display.show(results + lines(running.stream().filter(this::hasAdvanced).toList()), summary + "\n");
+            display.show(
+                    results + lines(running.stream().filter(this::hasAdvanced).toList()), summary + "\n");
         }
     }
 

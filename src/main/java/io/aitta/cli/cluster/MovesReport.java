@@ -42,7 +42,9 @@ final class MovesReport {
 
     /** Returns whether no migration is running or waiting. False if the orchestrator did not respond. */
     static boolean isIdle(ListMigrationsResponse response) {
-        return inProgress(response.getMigrationsList()).isEmpty() && response.hasPlanned() && response.getPlanned() == 0;
+        return inProgress(response.getMigrationsList()).isEmpty()
+                && response.hasPlanned()
+                && response.getPlanned() == 0;
     }
 
     /** Returns the number of migrations, in one line. */
@@ -140,7 +142,8 @@ final class MovesReport {
     private static String copied(Migration migration) {
         return migration.getSnapshotBytes() == 0
                 ? ""
-                : ByteSizes.approximate(migration.getReceivedBytes()) + " of " + ByteSizes.approximate(migration.getSnapshotBytes());
+                : ByteSizes.approximate(migration.getReceivedBytes()) + " of "
+                        + ByteSizes.approximate(migration.getSnapshotBytes());
     }
 
     static String formatTime(long millis) {

@@ -78,7 +78,8 @@ final class NodeRemoveCommand extends AdminCliCommand.ForNode {
         }
         var response = remove(false);
         String outcome = force ? " is declared lost" : " is removed";
-        return printResult("node " + node + outcome + ", epoch " + response.getEpoch() + consequences(response), response);
+        return printResult(
+                "node " + node + outcome + ", epoch " + response.getEpoch() + consequences(response), response);
     }
 
     private RemoveNodeResponse remove(boolean onlyPlan) {

@@ -63,8 +63,8 @@ final class PartitionCommand extends CommandGroup {
         int execute() {
             Optional<String> option = tableOption();
             if (name != null && option.filter(table -> !table.equals(name)).isPresent()) {
-                throw CommandException.badInput("give the table once, either as " + Text.quote(name)
-                        + " or as --table " + Text.quote(option.get()));
+                throw CommandException.badInput("give the table once, either as " + Text.quote(name) + " or as --table "
+                        + Text.quote(option.get()));
             }
             String table = name == null ? option.orElse("") : name;
             var request = ListPartitionsRequest.newBuilder().setTable(table).setLive(live);

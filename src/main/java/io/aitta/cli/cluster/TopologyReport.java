@@ -250,9 +250,11 @@ final class TopologyReport {
     private static String load(NodeLoad load) {
         String rates = String.format(
                 Locale.ROOT, "%,.0f writes/s, %,.0f reads/s", load.getWritesPerSecond(), load.getReadsPerSecond());
-        String sizes = ByteSizes.approximate(load.getStoreBytes()) + " store, " + ByteSizes.approximate(load.getJournalBytes())
-                + " binlogs";
-        return line("load", rates) + line("on disk", sizes) + line("up for", Durations.formatUptime(load.getUptimeMillis()));
+        String sizes = ByteSizes.approximate(load.getStoreBytes()) + " store, "
+                + ByteSizes.approximate(load.getJournalBytes()) + " binlogs";
+        return line("load", rates)
+                + line("on disk", sizes)
+                + line("up for", Durations.formatUptime(load.getUptimeMillis()));
     }
 
     private static String line(String name, String value) {

@@ -78,8 +78,8 @@ final class WaitHealthyCommand extends CliCommand {
     public Integer call() {
         Duration within = timeoutOption().orElse(DEFAULT_LIMIT);
         long beginNanos = System.nanoTime();
-        var result = Polling.poll(
-                Optional.of(within), Polling.INTERVAL, () -> poll(() -> callTimeout(within, beginNanos)));
+        var result =
+                Polling.poll(Optional.of(within), Polling.INTERVAL, () -> poll(() -> callTimeout(within, beginNanos)));
         boolean healthy = result.last().isDone();
         String pending = result.last().pending();
         // Without a problem in the last report, no node has responded.

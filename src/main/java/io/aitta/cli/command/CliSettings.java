@@ -11,7 +11,8 @@ import java.util.Map;
  *
  * @param endpoints nodes of the cluster, as text that is checked when it is first used
  */
-public record CliSettings(String endpoints, ConnectionSecurity security, String table, Output output, Duration timeout) {
+public record CliSettings(
+        String endpoints, ConnectionSecurity security, String table, Output output, Duration timeout) {
     public static final String DEFAULT_TABLE = "default";
 
     public static CliSettings defaults(Map<String, String> environment) {

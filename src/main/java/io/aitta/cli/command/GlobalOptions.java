@@ -80,7 +80,8 @@ public abstract class GlobalOptions extends CommandGroup {
                 new ConnectionSecurity(
                         tls || defaults.security().tls(),
                         Optional.ofNullable(ca).orElse(defaults.security().ca()),
-                        Optional.ofNullable(tokenFile).orElse(defaults.security().tokenFile())),
+                        Optional.ofNullable(tokenFile)
+                                .orElse(defaults.security().tokenFile())),
                 Optional.ofNullable(table).orElse(defaults.table()),
                 Optional.ofNullable(output).orElse(defaults.output()),
                 Optional.ofNullable(timeout).orElse(defaults.timeout()));

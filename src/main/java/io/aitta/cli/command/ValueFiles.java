@@ -58,7 +58,8 @@ public final class ValueFiles {
         try {
             Files.write(file, value.toByteArray());
         } catch (IOException e) {
-            throw CommandException.badInput("file " + Text.quote(file.toString()) + " cannot be written: " + describe(e));
+            throw CommandException.badInput(
+                    "file " + Text.quote(file.toString()) + " cannot be written: " + describe(e));
         }
     }
 }

@@ -24,8 +24,8 @@ public final class Values {
     public static ByteString parseHex(String text) {
         String digits = text.strip();
         if (digits.length() % 2 != 0) {
-            throw CommandException.badInput("--hex needs an even number of hex digits, but " + Text.quote(digits) + " has "
-                    + digits.length() + "; write a leading 0 if one is missing");
+            throw CommandException.badInput("--hex needs an even number of hex digits, but " + Text.quote(digits)
+                    + " has " + digits.length() + "; write a leading 0 if one is missing");
         }
         try {
             return ByteString.copyFrom(HexFormat.of().parseHex(digits));

@@ -233,7 +233,8 @@ public final class KeyCommands {
                 throw CommandException.badInput("give either an AMOUNT or --by, not both");
             }
             long toAdd = amount != null ? amount : by != null ? by : 1;
-            IncrementResult result = writes.applyTo(table()).increment(key, toAdd).await();
+            IncrementResult result =
+                    writes.applyTo(table()).increment(key, toAdd).await();
             return writes.number(this, key, result.version(), "value", result.value());
         }
     }
@@ -259,7 +260,8 @@ public final class KeyCommands {
 
         @Override
         public Integer call() {
-            return writes.done(this, key, writes.applyTo(table()).expire(key, time).await());
+            return writes.done(
+                    this, key, writes.applyTo(table()).expire(key, time).await());
         }
     }
 

@@ -72,7 +72,10 @@ final class KeyReport {
         String kind = failure instanceof OutcomeUnknown
                 ? "outcome_unknown"
                 : failure instanceof Unavailable ? "unavailable" : "rejected";
-        return Json.object().put("kind", kind).put("reason", failure.reason().name()).put("message", failure.getMessage());
+        return Json.object()
+                .put("kind", kind)
+                .put("reason", failure.reason().name())
+                .put("message", failure.getMessage());
     }
 
     /** Like {@link #failed}, for a command that prints a line for each key. */

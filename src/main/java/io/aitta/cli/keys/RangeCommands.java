@@ -221,7 +221,8 @@ final class RangeCommands {
                         "say which keys, with --prefix, --tag, --from or --to; 'aitta flush' removes all of a table");
             }
             if (!yes) {
-                throw CommandException.badInput("this would remove keys of table " + Text.quote(settings().table())
+                throw CommandException.badInput("this would remove keys of table "
+                        + Text.quote(settings().table())
                         + " for good; add --yes if that is what you want, and see with 'aitta scan' which they are");
             }
             writes.applyTo(table()).deleteRange(range.range()).await();
@@ -247,8 +248,8 @@ final class RangeCommands {
         @Override
         public Integer call() {
             if (!yes) {
-                throw CommandException.badInput("this would remove all keys of table " + Text.quote(settings().table())
-                        + " for good; add --yes if that is what you want");
+                throw CommandException.badInput("this would remove all keys of table "
+                        + Text.quote(settings().table()) + " for good; add --yes if that is what you want");
             }
             writes.applyTo(table()).flush().await();
             return writes.done(this);

@@ -84,7 +84,8 @@ final class TxnCommand extends CliCommand {
         TransactionScript script = script();
         boolean fast = writes.isFast();
         Transaction transaction = script.transaction();
-        TransactionResult result = writes.applyTo(table()).transaction(transaction).await();
+        TransactionResult result =
+                writes.applyTo(table()).transaction(transaction).await();
         return fast ? writes.sent(this, Json.object()) : report(script.steps(result.succeeded()), result);
     }
 

@@ -93,7 +93,8 @@ final class WatchCommand extends CliCommand {
                     ? e
                     : new CommandException(
                             ExitStatus.of(e),
-                            CommandException.describe(e) + "; the oldest is --from-token " + Values.formatToken(oldest));
+                            CommandException.describe(e) + "; the oldest is --from-token "
+                                    + Values.formatToken(oldest));
         }
     }
 

@@ -6,8 +6,8 @@ import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.Endpoint;
 import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.proto.v1.PipelineResult;
 import io.aitta.proto.v1.PipelineCall;
+import io.aitta.proto.v1.PipelineResult;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -68,7 +68,8 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
         completeExceptionally(
                 isOfAnother
                         ? new Unavailable(
-                                ErrorReason.MESSAGE_TOO_LARGE, "node " + node + " has rejected a message with other calls")
+                                ErrorReason.MESSAGE_TOO_LARGE,
+                                "node " + node + " has rejected a message with other calls")
                         : Failures.of(error, false, node, null));
     }
 

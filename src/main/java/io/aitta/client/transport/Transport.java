@@ -180,8 +180,10 @@ public final class Transport implements AutoCloseable {
         synchronized (streamConnections) {
             var ofNode = streamConnections.computeIfAbsent(node, any -> new ArrayList<>());
             ofNode.removeIf(candidate -> candidate.channel().isShutdown());
-            StreamConnection connection =
-                    ofNode.stream().filter(candidate -> !candidate.isFull()).findFirst().orElse(null);
+            StreamConnection connection = ofNode.stream()
+                    .filter(candidate -> !candidate.isFull())
+                    .findFirst()
+                    .orElse(null);
             if (connection == null) {
                 connection = StreamConnection.monitor(channelTo(node).build(), timer);
                 ofNode.add(connection);

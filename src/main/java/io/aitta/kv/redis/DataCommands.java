@@ -130,7 +130,8 @@ public final class DataCommands {
     /** Whether a request can make the data larger. */
     public static boolean adds(RedisRequest request) {
         return isComplete(request)
-                && request.getCommandsList().stream().anyMatch(command -> find(command).access() == GROW);
+                && request.getCommandsList().stream()
+                        .anyMatch(command -> find(command).access() == GROW);
     }
 
     /**

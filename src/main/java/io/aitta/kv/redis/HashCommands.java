@@ -39,7 +39,8 @@ final class HashCommands {
     }
 
     static Action valueLength(Invocation call) {
-        return keys -> Replies.integer(field(call, keys).orElse(ByteString.EMPTY).size());
+        return keys ->
+                Replies.integer(field(call, keys).orElse(ByteString.EMPTY).size());
     }
 
     static Action length(Invocation call) {
@@ -54,7 +55,8 @@ final class HashCommands {
             long bytes = 0;
             for (int i = first; i < call.size(); i++) {
                 if (call.isPartFull(i - first, bytes)) {
-                    return values.setNext(ByteString.copyFromUtf8(Integer.toString(i))).build();
+                    return values.setNext(ByteString.copyFromUtf8(Integer.toString(i)))
+                            .build();
                 }
                 var value = Replies.bulkOrNil(Hashes.get(keys, call.bytes(1), call.bytes(i)));
                 values.addElements(value);

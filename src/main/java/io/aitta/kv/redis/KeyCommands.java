@@ -201,7 +201,8 @@ final class KeyCommands {
             throw call.wrongSubcommandArity();
         }
         return keys -> keys.get(call.bytes(2))
-                .map(value -> wantsEncoding ? Replies.bulk(ByteString.copyFromUtf8(encoding(value))) : Replies.integer(1))
+                .map(value ->
+                        wantsEncoding ? Replies.bulk(ByteString.copyFromUtf8(encoding(value))) : Replies.integer(1))
                 .orElse(Replies.NIL);
     }
 
@@ -230,11 +231,17 @@ final class KeyCommands {
             if (current.isEmpty()) {
                 return Replies.NIL;
             }
-            long ownBytes = (call.cursor() == null ? key.size() : 0) + current.get().getValue().size();
+            long ownBytes = (call.cursor() == null ? key.size() : 0)
+                    + current.get().getValue().size();
             var usage = Replies.integer(ownBytes).toBuilder();
             if (current.get().getFields() > 0) {
-                HashCommands.visitPart(call, keys.fields(key), usage, field -> usage.setInteger(
-                        usage.getInteger() + field.getName().size() + field.getValue().size()));
+                HashCommands.visitPart(
+                        call,
+                        keys.fields(key),
+                        usage,
+                        field -> usage.setInteger(usage.getInteger()
+                                + field.getName().size()
+                                + field.getValue().size()));
             }
             return usage.build();
         };

@@ -47,7 +47,8 @@ public final class Numbers {
         var sum = current.map(parse).orElse(BigDecimal.ZERO).add(parse.apply(ByteString.copyFromUtf8(amount)));
         return Decimal.rounded(sum)
                 .map(rounded -> ByteString.copyFromUtf8(Decimal.format(rounded)))
-                .orElseThrow(() -> new RedisException(ErrorReason.OVERFLOW, "ERR increment would produce NaN or Infinity"));
+                .orElseThrow(
+                        () -> new RedisException(ErrorReason.OVERFLOW, "ERR increment would produce NaN or Infinity"));
     }
 
     /** @return empty if it is not a signed 64-bit number */

@@ -52,7 +52,8 @@ final class StringCommands {
         // A copy, because a view would keep the whole value in memory until the client has read the reply.
         return first > last
                 ? ByteString.EMPTY
-                : ByteString.copyFrom(value.substring((int) first, (int) last + 1).asReadOnlyByteBuffer());
+                : ByteString.copyFrom(
+                        value.substring((int) first, (int) last + 1).asReadOnlyByteBuffer());
     }
 
     // ---- setting ------------------------------------------------------------------------------------------------

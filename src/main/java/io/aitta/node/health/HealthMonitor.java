@@ -263,7 +263,8 @@ public final class HealthMonitor implements ClusterHealth {
         } else {
             fault = evidence.peer(node).map(peer -> peer.heartbeat().fault()).orElse(networkFault);
         }
-        boolean hangs = fault.filter(current -> current.kind() == Fault.Kind.DISK_HUNG).isPresent();
+        boolean hangs =
+                fault.filter(current -> current.kind() == Fault.Kind.DISK_HUNG).isPresent();
         return new Verdict(
                 evidence.stateOf(node),
                 (node.equals(self) || evidence.isRunning(node)) && !hangs,

@@ -2,12 +2,6 @@ package io.aitta.node.security;
 
 import io.aitta.proto.v1.ErrorReason;
 
-
-
-
-
-
-
 /**
  * The caller is unknown or lacks a permission. It has no stack trace, because it is a response and not a bug. It never
  * holds a token.

@@ -81,7 +81,8 @@ final class DrainFeasibility {
     }
 
     private ProjectedPartition holding(TableInfo table, PartitionInfo partition) {
-        return ProjectedPartition.of(partition, inProgress.get(partition.id()), table.replicasWantedOf(partition), nodes);
+        return ProjectedPartition.of(
+                partition, inProgress.get(partition.id()), table.replicasWantedOf(partition), nodes);
     }
 
     private UnmovableReplicas ofVoters(TableInfo table, ProjectedPartition holding) {

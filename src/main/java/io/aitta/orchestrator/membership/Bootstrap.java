@@ -59,8 +59,8 @@ public final class Bootstrap {
         if (remembered.isPresent()) {
             return new Verdict.Join(remembered.get());
         }
-        boolean noneRemembers =
-                introductions.stream().allMatch(introduction -> introduction.known().isEmpty());
+        boolean noneRemembers = introductions.stream()
+                .allMatch(introduction -> introduction.known().isEmpty());
         List<NodeInfo> initialVoters = introductions.stream()
                 .map(Introduction::node)
                 .filter(node -> present.contains(node.id()))
@@ -84,8 +84,9 @@ public final class Bootstrap {
 
     private static Optional<KnownCluster> mostRemembered(
             Collection<Introduction> introductions, int present, boolean done) {
-        List<KnownCluster> known =
-                introductions.stream().flatMap(introduction -> introduction.known().stream()).toList();
+        List<KnownCluster> known = introductions.stream()
+                .flatMap(introduction -> introduction.known().stream())
+                .toList();
         Map<String, Long> votes =
                 known.stream().collect(Collectors.groupingBy(KnownCluster::clusterId, Collectors.counting()));
         // If several clusters are remembered by equally many nodes, the first one counts.

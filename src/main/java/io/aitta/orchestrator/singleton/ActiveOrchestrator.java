@@ -95,7 +95,10 @@ final class ActiveOrchestrator extends Phase {
         on(builder, OrchestratorMessage.ReconcileNow.class, now -> reconciler.onDue());
         on(builder, OrchestratorMessage.Reconciled.class, reconciler::onReconciled);
         on(builder, OrchestratorMessage.Performed.class, done -> reconciler.onPerformed(done.node(), done.declined()));
-        on(builder, OrchestratorMessage.Reported.class, reported -> reconciler.onReported(reported.node(), reported.reports()));
+        on(
+                builder,
+                OrchestratorMessage.Reported.class,
+                reported -> reconciler.onReported(reported.node(), reported.reports()));
         return builder.onSignal(PostStop.class, signal -> closed()).onSignal(PreRestart.class, signal -> closed());
     }
 

@@ -65,10 +65,12 @@ public final class ClusterFile {
      * @throws IllegalStateException if another cluster is stored already
      */
     public synchronized void remember(KnownCluster cluster) {
-        knownCluster().filter(old -> !old.clusterId().equals(cluster.clusterId())).ifPresent(old -> {
-            throw new IllegalStateException(clusterFile + " says that this node belongs to cluster " + old.clusterId()
-                    + ", it cannot be moved to cluster " + cluster.clusterId());
-        });
+        knownCluster()
+                .filter(old -> !old.clusterId().equals(cluster.clusterId()))
+                .ifPresent(old -> {
+                    throw new IllegalStateException(clusterFile + " says that this node belongs to cluster "
+                            + old.clusterId() + ", it cannot be moved to cluster " + cluster.clusterId());
+                });
         replace(clusterFile, encode(cluster).toByteArray());
     }
 

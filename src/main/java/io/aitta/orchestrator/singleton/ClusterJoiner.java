@@ -135,7 +135,8 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
                 remembered,
                 // Without a stored topology, only the members of _meta are known.
                 topology.epoch().equals(Epoch.ZERO)
-                        ? known.map(cluster -> Set.copyOf(cluster.metaMembers())).orElse(Set.of())
+                        ? known.map(cluster -> Set.copyOf(cluster.metaMembers()))
+                                .orElse(Set.of())
                         : idsOf(topology),
                 seeds,
                 lastSeen,

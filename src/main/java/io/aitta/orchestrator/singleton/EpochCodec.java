@@ -118,7 +118,8 @@ final class EpochCodec {
     private static TopologyEvent decode(TopologyEventRecord record) {
         return switch (record.getKindCase()) {
             case CLUSTER_BOOTSTRAPPED ->
-                new TopologyEvent.ClusterBootstrapped(record.getClusterBootstrapped().getClusterId());
+                new TopologyEvent.ClusterBootstrapped(
+                        record.getClusterBootstrapped().getClusterId());
             case NODE_REGISTERED -> new TopologyEvent.NodeRegistered(TopologyCodec.decode(record.getNodeRegistered()));
             case NODE_CHANGED -> new TopologyEvent.NodeChanged(TopologyCodec.decode(record.getNodeChanged()));
             case NODE_OVERRIDDEN -> {

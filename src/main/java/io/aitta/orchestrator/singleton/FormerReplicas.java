@@ -78,7 +78,8 @@ final class FormerReplicas {
             shared.queue.putBack(result.waiting());
         } else {
             ChangeQueue.rejectLate(
-                    result.waiting().change(), "the node is still removing the data of the replica that it held before");
+                    result.waiting().change(),
+                    "the node is still removing the data of the replica that it held before");
         }
     }
 }

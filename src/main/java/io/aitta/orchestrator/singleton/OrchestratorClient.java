@@ -2,8 +2,8 @@ package io.aitta.orchestrator.singleton;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.singleton.OrchestratorMessage.RequestInfo;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
+import io.aitta.orchestrator.singleton.OrchestratorMessage.RequestInfo;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.EpochChange;
@@ -89,7 +89,8 @@ public final class OrchestratorClient {
                                     RETRY_INTERVAL,
                                     RETRY_INTERVAL,
                                     () -> orchestrator.tell(new Change(
-                                            command, new RequestInfo(requestId, true, millisTo(deadlineNanos), replyTo))),
+                                            command,
+                                            new RequestInfo(requestId, true, millisTo(deadlineNanos), replyTo))),
                                     system.executionContext()));
                     return new Change(command, new RequestInfo(requestId, false, millisLeft, replyTo));
                 },

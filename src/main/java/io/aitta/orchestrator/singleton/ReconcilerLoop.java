@@ -222,7 +222,8 @@ final class ReconcilerLoop {
     }
 
     private CompletionStage<DiskCapacity> capacity(Set<NodeId> nodes, long now) {
-        long movesEnded = topology.moves().begun() - topology.moves().inProgress().size();
+        long movesEnded =
+                topology.moves().begun() - topology.moves().inProgress().size();
         if (measurement == null
                 || !measurement.nodes().equals(nodes)
                 || measurement.movesEnded() != movesEnded
@@ -316,8 +317,8 @@ final class ReconcilerLoop {
     }
 
     void onPerformed(NodeId node, List<Declined> declined) {
-        declined.forEach(rejection -> context.getLog()
-                .debug("Node {} has not done {}: {}", node, rejection.command(), rejection.message()));
+        declined.forEach(rejection ->
+                context.getLog().debug("Node {} has not done {}: {}", node, rejection.command(), rejection.message()));
         askForReports(node);
         long next = System.nanoTime() + ASK_AFTER_COMMANDS_NANOS;
         askAgainNanos.put(node, next);

@@ -92,7 +92,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
                     return this;
                 })
                 .onMessage(
-                        RegistrarMessage.JoinRejected.class, message -> rejected(message.reason().name(), message.message()))
+                        RegistrarMessage.JoinRejected.class,
+                        message -> rejected(message.reason().name(), message.message()))
                 .onSignal(PostStop.class, signal -> {
                     for (AutoCloseable subscription : subscriptions) {
                         subscription.close();

@@ -63,7 +63,8 @@ public final class TopologyCodec {
             encode(table.options()).ifPresent(encoded::setOptions);
             table.learners().forEach((zone, count) -> encoded.addLearners(encodeLearners(zone, count)));
             encoded.setBalanceDue(table.balanceDue());
-            topology.partitionsOf(table.name()).forEach(partition -> encoded.addPartitions(encode(partition, positions)));
+            topology.partitionsOf(table.name())
+                    .forEach(partition -> encoded.addPartitions(encode(partition, positions)));
             record.addTables(encoded);
         }
         if (!topology.moves().equals(Moves.NONE)) {
@@ -200,8 +201,9 @@ public final class TopologyCodec {
     }
 
     static NodeOverridesRecord encode(NodeOverrides overrides) {
-        var record =
-                NodeOverridesRecord.newBuilder().setDraining(overrides.draining()).setLost(overrides.lost());
+        var record = NodeOverridesRecord.newBuilder()
+                .setDraining(overrides.draining())
+                .setLost(overrides.lost());
         overrides.weight().ifPresent(record::setWeight);
         overrides.zone().ifPresent(record::setZone);
         overrides.replacedBy().ifPresent(node -> record.setReplacedBy(node.value()));

@@ -37,7 +37,8 @@ public final class TopologyView {
 
     /** Starts with the copy on disk if it is of this cluster, and then follows the orchestrator's topologies. */
     public static TopologyView start(ActorSystem<?> system, ClusterFile clusterFile) {
-        String remembered = clusterFile.knownCluster().map(KnownCluster::clusterId).orElse("");
+        String remembered =
+                clusterFile.knownCluster().map(KnownCluster::clusterId).orElse("");
         Topology first = clusterFile
                 .cachedTopology()
                 .filter(cached -> cached.clusterId().equals(remembered))

@@ -238,13 +238,13 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private CompletableFuture<Optional<Declined>> submit(ReplicaCommand command) {
         var replica = command.primary().equals(self) ? replicas.get(command.partition()) : null;
         if (replica == null || replica.status().isEmpty() || replicas.isSuspended()) {
-            return CompletableFuture.completedFuture(Optional.of(new Declined(
-                    command, "node " + self + " has no running replica of " + command.partition())));
+            return CompletableFuture.completedFuture(Optional.of(
+                    new Declined(command, "node " + self + " has no running replica of " + command.partition())));
         }
         var known = node.topology().get();
         if (!MoveSteps.allows(known, command)) {
-            return CompletableFuture.completedFuture(Optional.of(new Declined(
-                    command, "the topology of epoch " + known.epoch() + " does not ask for this change")));
+            return CompletableFuture.completedFuture(Optional.of(
+                    new Declined(command, "the topology of epoch " + known.epoch() + " does not ask for this change")));
         }
         return replica.perform(command);
     }

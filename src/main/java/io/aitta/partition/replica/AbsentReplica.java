@@ -119,13 +119,15 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private void keepOrReject(Replica.Request request) {
         long now = replicaContext.replicas().clock().nanos();
         if (!isToCome()) {
-            var reason = replicaContext.placements().isGone(id) ? ErrorReason.PARTITION_NOT_FOUND : ErrorReason.NO_PRIMARY;
+            var reason =
+                    replicaContext.placements().isGone(id) ? ErrorReason.PARTITION_NOT_FOUND : ErrorReason.NO_PRIMARY;
             String why = replicaContext.replicas().isSuspended() ? " has corrupt data, and runs" : " holds";
             request.reject(reason, "node " + replicaContext.self() + why + " no replica of " + id);
         } else if (request.isLate(now) || now - request.sinceNanos() > IDLE.toNanos()) {
             rejectAsNotStarted(request);
         } else if (waiting.isFull()) {
-            request.reject(ErrorReason.OVERLOADED, WAITING + " requests wait for the replica of " + id + " to be started");
+            request.reject(
+                    ErrorReason.OVERLOADED, WAITING + " requests wait for the replica of " + id + " to be started");
         } else {
             waiting.stash(request);
             if (!timers.isTimerActive(Replica.Signal.TICK)) {
@@ -145,6 +147,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     }
 
     private void rejectAsNotStarted(Replica.Request request) {
-        request.reject(ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " was not started");
+        request.reject(
+                ErrorReason.NO_PRIMARY, "the replica of " + id + " on " + replicaContext.self() + " was not started");
     }
 }

@@ -151,7 +151,10 @@ public final class ChangeLog {
 
     private static <T> T await(CompletionStage<T> read) {
         try {
-            return read.toCompletableFuture().copy().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+            return read.toCompletableFuture()
+                    .copy()
+                    .orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                    .join();
         } catch (CompletionException failure) {
             throw new JournalException("the binlog was not read: " + failure.getCause(), failure.getCause());
         }

@@ -103,7 +103,9 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
         } catch (StoreException failure) {
             // A replica that was removed during this check has not failed.
             if (replicas.get(replica.id()) == replica) {
-                getContext().getLog().warn("Expired keys of {} were not removed: {}", replica.id(), failure.getMessage());
+                getContext()
+                        .getLog()
+                        .warn("Expired keys of {} were not removed: {}", replica.id(), failure.getMessage());
             }
         }
     }

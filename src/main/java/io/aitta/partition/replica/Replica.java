@@ -1,5 +1,4 @@
 package io.aitta.partition.replica;
-import java.util.OptionalLong;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -29,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -420,7 +420,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         var throttle = local.throttle;
         // Changes of the topology are small, and may be what relieves the store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
-            pacedUntilNanos = OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
+            pacedUntilNanos =
+                    OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
         }
         long pauseNanos = Math.max(pacedUntilNanos.orElse(now) - now, throttle.nextBatchAtNanos(now) - now);
         if (pauseNanos > 0) {
@@ -430,7 +431,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             return;
         }
         pacedUntilNanos = OptionalLong.empty();
-var batch = writes.takeBatch(
+        var batch = writes.takeBatch(
                 throttle.mostOperations(writes.count(), replicaContext.limits().batchOperations()),
                 now,
                 Replica::rejectLate);

@@ -229,7 +229,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             if (command instanceof Fetched fetched) {
                 var input = snapshot.fetched(fetched);
                 return input.isPresent()
-                        ? handleReady(raft.decide(input.get(), local.nowNanos()), state, false, () -> openChanges(state))
+                        ? handleReady(
+                                raft.decide(input.get(), local.nowNanos()), state, false, () -> openChanges(state))
                         : Effect().none();
             }
             if (command instanceof KeepHistory keep) {
@@ -297,7 +298,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             NodeId peer, LogIndex from, long maxBytes, BinlogState state, Function<List<EventRow>, Command> then) {
         // Later rows hold no entries of the log, but may hold the history of aborted snapshot transfers.
         long lastRow = state.rowOf(state.durable().log().lastIndex());
-        context.pipeToSelf(replicaContext.binlogs().read(persistenceId().id(), state.rowOf(from), lastRow, maxBytes),
+        context.pipeToSelf(
+                replicaContext.binlogs().read(persistenceId().id(), state.rowOf(from), lastRow, maxBytes),
                 (rows, failure) -> failure == null ? then.apply(rows) : new ReadFailed(peer, from, failure));
     }
 
@@ -658,7 +660,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         if (trimmed.isEmpty()) {
             return decide(flushed, state);
         }
-        var input = new Input.StoreFlushed(flushed.index(), flushed.term(), trimmed.get().to());
+        var input = new Input.StoreFlushed(
+                flushed.index(), flushed.term(), trimmed.get().to());
         var ready = raft.decide(input, local.nowNanos());
         if (ready.events().isEmpty()) {
             return Effect().persist(trimmed.get());

@@ -141,8 +141,8 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             return Optional.of("there is no replica of " + pull.partition() + " here");
         }
         if (open.size() >= limits.maxSnapshots()) {
-            return Optional.of(
-                    limits.maxSnapshots() + " snapshots are being sent already (aitta.replica.max-concurrent-snapshots)");
+            return Optional.of(limits.maxSnapshots()
+                    + " snapshots are being sent already (aitta.replica.max-concurrent-snapshots)");
         }
         open.put(pull.transfer(), new Open(replica));
         return Optional.empty();
@@ -193,7 +193,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         }
         if (read.failure() != null) {
             // The group may need the new replica urgently, so the transfer does not fail.
-            getContext().getLog().warn("A snapshot of {} is sent without its history", transfer.replica.id(), read.failure());
+            getContext()
+                    .getLog()
+                    .warn("A snapshot of {} is sent without its history", transfer.replica.id(), read.failure());
         }
         byte[] event = read.failure() != null || read.entries().isEmpty()
                 ? new byte[0]

@@ -192,7 +192,8 @@ public final class LocalScans {
             return new ScanServer.NoSnapshot();
         }
         var applyState = snapshot.view().applyState();
-        var found = replica.changes().changes(request.after(), applyState, KeySpan.ALL, Math.min(request.maxBytes(), MAX_BYTES));
+        var found = replica.changes()
+                .changes(request.after(), applyState, KeySpan.ALL, Math.min(request.maxBytes(), MAX_BYTES));
         return found.<ChangesReply>map(changes -> new ChangesReply.Page(
                         changes,
                         nameOf(snapshot, changes.lookedAtTo() < applyState.getAppliedIndex()),

@@ -217,7 +217,8 @@ public final class PartitionRouter implements PartitionAccess {
 
     private void send(PendingRequest request, Optional<NodeId> to, Sender sender) {
         if (request.deadlineNanos - nowNanos() <= 0) {
-            request.settle(new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
+            request.settle(
+                    new Rejection(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the work was begun"));
             return;
         }
         if (to.isEmpty()) {

@@ -12,8 +12,8 @@ import java.util.ArrayList;
  */
 final class ResponseWindow {
     /** For a read whose deadline passed while it waited. */
-    static final Rejection EXPIRED =
-            new Rejection(ErrorReason.OVERLOADED, "this node is waiting for too much data from replicas; try again later");
+    static final Rejection EXPIRED = new Rejection(
+            ErrorReason.OVERLOADED, "this node is waiting for too much data from replicas; try again later");
 
     private record Waiter(long bytes, long deadlineNanos, Runnable start, Runnable expire) {}
 

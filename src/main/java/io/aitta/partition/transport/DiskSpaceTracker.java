@@ -56,7 +56,9 @@ public final class DiskSpaceTracker {
     /** The disk space that the node has reported; {@link DiskSpace#ENOUGH} if it has not reported for 5 s. */
     public DiskSpace of(NodeId node) {
         var report = little.get(node);
-        return report == null || nanos.getAsLong() - report.atNanos() > MEMORY_NANOS ? DiskSpace.ENOUGH : report.space();
+        return report == null || nanos.getAsLong() - report.atNanos() > MEMORY_NANOS
+                ? DiskSpace.ENOUGH
+                : report.space();
     }
 
     /** The reason why writes must not add data to a partition with these replicas; empty if they may. */

@@ -62,10 +62,12 @@ final class LocalChanges implements ChangeSource {
             var found = after == ChangeRequest.INDEX_ONLY
                     ? Optional.<ChangeLog.Changes>empty()
                     : replica.changes().changes(after, replica.store().applyState(), span, maxBytes);
-            return found.<ChangeAccess.Response>map(ChangeAccess.Response.Changed::new).orElseGet(() -> {
-                long applied = replica.appliedIndex();
-                return new ChangeAccess.Response.Kept(Math.min(replica.changes().keptAfter(), applied), applied);
-            });
+            return found.<ChangeAccess.Response>map(ChangeAccess.Response.Changed::new)
+                    .orElseGet(() -> {
+                        long applied = replica.appliedIndex();
+                        return new ChangeAccess.Response.Kept(
+                                Math.min(replica.changes().keptAfter(), applied), applied);
+                    });
         } catch (JournalException failure) {
             LOG.warn("Reading the changes of {} failed", replica.id(), failure);
             return new ChangeAccess.Response.Rejected(replica.unreadable(failure));

@@ -140,7 +140,8 @@ public final class BinlogCodec {
                             new Term(record.getSnapshotInstalled().getTerm()),
                             decode(record.getSnapshotInstalled().getMembership()));
                 case HISTORY_FETCHED ->
-                    new BinlogEvent.HistoryFetched(decode(record.getHistoryFetched().getEntriesList()));
+                    new BinlogEvent.HistoryFetched(
+                            decode(record.getHistoryFetched().getEntriesList()));
                 case HISTORY_TRIMMED ->
                     new BinlogEvent.HistoryTrimmed(
                             new LogIndex(record.getHistoryTrimmed().getToIndex()),

@@ -148,9 +148,15 @@ public final class History {
             long index = entry.index().value();
             long term = entry.term().value();
             if (piece == null || piece.getTerm() != term || piece.getBytes() + entry.size() > PIECE_BYTES) {
-                piece = HistoryPiece.newBuilder().setFirstIndex(index).setTerm(term).setFirstRow(row);
+                piece = HistoryPiece.newBuilder()
+                        .setFirstIndex(index)
+                        .setTerm(term)
+                        .setFirstRow(row);
             }
-            piece.setLastIndex(index).setLastRow(row).setBytes(piece.getBytes() + entry.size()).clearSeenMillis();
+            piece.setLastIndex(index)
+                    .setLastRow(row)
+                    .setBytes(piece.getBytes() + entry.size())
+                    .clearSeenMillis();
             to.put(piece.getFirstIndex(), piece.build());
         }
     }
@@ -160,7 +166,9 @@ public final class History {
         pieces.tailMap(first, true).clear();
         var last = pieces.lastEntry();
         if (last != null && last.getValue().getLastIndex() >= first - 1) {
-            pieces.put(last.getKey(), last.getValue().toBuilder().setLastIndex(first - 1).build());
+            pieces.put(
+                    last.getKey(),
+                    last.getValue().toBuilder().setLastIndex(first - 1).build());
         } else {
             pieces.clear();
         }
@@ -168,7 +176,9 @@ public final class History {
 
     private static boolean has(TreeMap<Long, HistoryPiece> pieces, long index, long term) {
         var piece = pieces.floorEntry(index);
-        return piece != null && piece.getValue().getLastIndex() >= index && piece.getValue().getTerm() == term;
+        return piece != null
+                && piece.getValue().getLastIndex() >= index
+                && piece.getValue().getTerm() == term;
     }
 
     private static boolean endsAt(TreeMap<Long, HistoryPiece> pieces, long index) {
@@ -185,7 +195,9 @@ public final class History {
     }
 
     private static long firstRow(TreeMap<Long, HistoryPiece> pieces) {
-        return pieces.isEmpty() ? Long.MAX_VALUE : pieces.firstEntry().getValue().getFirstRow();
+        return pieces.isEmpty()
+                ? Long.MAX_VALUE
+                : pieces.firstEntry().getValue().getFirstRow();
     }
 
     synchronized void save(DurableState.Builder checkpoint) {

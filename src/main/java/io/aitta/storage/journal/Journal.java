@@ -99,7 +99,8 @@ public final class Journal implements AutoCloseable {
         } catch (IOException | SQLException | RuntimeException e) {
             var failure = e instanceof JournalException explained
                     ? explained
-                    : new JournalException("the journal cannot be opened: " + (e instanceof SQLException ? e.getMessage() : e), e);
+                    : new JournalException(
+                            "the journal cannot be opened: " + (e instanceof SQLException ? e.getMessage() : e), e);
             try {
                 opened.close();
             } catch (IOException | RuntimeException also) {

@@ -9,8 +9,9 @@ import java.nio.file.Path;
  */
 public final class JournalException extends RuntimeException {
     private static final long serialVersionUID = 1L;
-    private static final String ADVICE = "Restore the data directory as a whole from a backup, or start the node with an"
-            + " empty data directory and another node id: the other nodes then fill it again";
+    private static final String ADVICE =
+            "Restore the data directory as a whole from a backup, or start the node with an"
+                    + " empty data directory and another node id: the other nodes then fill it again";
 
     public JournalException(String message, Throwable cause) {
         super(message, cause);
@@ -35,7 +36,8 @@ public final class JournalException extends RuntimeException {
 
     static JournalException writeFailed(Throwable cause) {
         return new JournalException(
-                "the journal could not write: " + rootMessage(cause) + "; whether the write is in it is not known", cause);
+                "the journal could not write: " + rootMessage(cause) + "; whether the write is in it is not known",
+                cause);
     }
 
     /** The disk's own error, which H2 wraps in errors of its own. */

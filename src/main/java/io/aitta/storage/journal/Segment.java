@@ -170,7 +170,9 @@ final class Segment implements Closeable {
 
     private boolean isIntactRecord(ByteBuffer bytes, int at, int limit, int offset) {
         int size = limit - at < RECORD_HEADER_BYTES ? 0 : bytes.getInt(at + 4);
-        return size > RECORD_HEADER_BYTES && size <= limit - at && bytes.getInt(at) == checksum(bytes, at, size, offset);
+        return size > RECORD_HEADER_BYTES
+                && size <= limit - at
+                && bytes.getInt(at) == checksum(bytes, at, size, offset);
     }
 
     /**
@@ -292,7 +294,8 @@ final class Segment implements Closeable {
             int at = bytes.position();
             int count = file.read(bytes.slice(at, Math.min(bytes.remaining(), MAX_READ_BYTES)), offset + at);
             if (count < 0) {
-                throw new CorruptDataException(path + " has fewer than the " + (offset + bytes.limit()) + " bytes written");
+                throw new CorruptDataException(
+                        path + " has fewer than the " + (offset + bytes.limit()) + " bytes written");
             }
             bytes.position(at + count);
         }

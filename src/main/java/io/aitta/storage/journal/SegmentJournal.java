@@ -85,7 +85,8 @@ final class SegmentJournal implements JournalEngine {
             String persistenceId, SnapshotSelectionCriteria criteria, int newestKept, List<SegmentRecord> frame) {
         index.snapshots(persistenceId, criteria).stream()
                 .skip(newestKept)
-                .forEach(old -> frame.add(SegmentRecord.deletion(Kind.DELETE_SNAPSHOT, persistenceId, old.sequenceNumber())));
+                .forEach(old ->
+                        frame.add(SegmentRecord.deletion(Kind.DELETE_SNAPSHOT, persistenceId, old.sequenceNumber())));
     }
 
     @Override

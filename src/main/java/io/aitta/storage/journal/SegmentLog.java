@@ -161,7 +161,8 @@ final class SegmentLog implements BinlogReader {
         oldest = segment(expected.first());
         var content = ByteBuffer.allocate(largest);
         for (long number = expected.first(); number <= expected.last(); number++) {
-            int durableLength = number == expected.last() ? expected.durableLength() : segment(number + 1).previousLength;
+            int durableLength =
+                    number == expected.last() ? expected.durableLength() : segment(number + 1).previousLength;
             segment(number).scan(durableLength, content, index::apply);
             bytes += segment(number).length();
         }

@@ -49,8 +49,8 @@ record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
     /** @throws JournalException if a string is too long */
     SegmentRecord {
         if (stringChars(persistenceId, row) * 3 > MAX_STRING_BYTES) {
-            throw new JournalException("the id and the manifests of row " + row.sequenceNumber() + " of " + persistenceId
-                    + " have more than " + MAX_STRING_BYTES / 3 + " characters");
+            throw new JournalException("the id and the manifests of row " + row.sequenceNumber() + " of "
+                    + persistenceId + " have more than " + MAX_STRING_BYTES / 3 + " characters");
         }
     }
 

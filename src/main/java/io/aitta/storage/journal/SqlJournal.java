@@ -118,7 +118,8 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
 
     @Override
     public Status status() {
-        return new Status(writes.size(), writes.stream().mapToLong(Write::bytes).sum(), source.busyNanos(), source.failure());
+        return new Status(
+                writes.size(), writes.stream().mapToLong(Write::bytes).sum(), source.busyNanos(), source.failure());
     }
 
     // ---- reading ------------------------------------------------------------------------------------------------
@@ -166,7 +167,8 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
                 .filter(write -> write.persistenceId().equals(persistenceId))
                 .map(Write::ended);
         return CompletableFuture.allOf(earlier.toArray(CompletableFuture[]::new))
-                .thenCompose(ended -> submit(new Removal(persistenceId, Long.MAX_VALUE, true, new CompletableFuture<>())));
+                .thenCompose(
+                        ended -> submit(new Removal(persistenceId, Long.MAX_VALUE, true, new CompletableFuture<>())));
     }
 
     private CompletableFuture<Void> submit(Removal removal) {
@@ -221,7 +223,8 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
                 if (removePiece(connection, removals.element())) {
                     taken.add(takeRemoval());
                 }
-            } while (!removals.isEmpty() && removing.size() > removing.elementSet().size());
+            } while (!removals.isEmpty()
+                    && removing.size() > removing.elementSet().size());
         } catch (SQLException | RuntimeException | Error e) {
             if (taken.isEmpty()) {
                 taken.add(takeRemoval());

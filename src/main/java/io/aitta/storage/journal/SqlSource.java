@@ -78,7 +78,8 @@ final class SqlSource implements AutoCloseable {
         if (connection == null) {
             var reason = isClosed
                     ? new JournalException("the journal is closed")
-                    : new JournalException("the journal is not open: " + JournalException.rootMessage(failure), failure);
+                    : new JournalException(
+                            "the journal is not open: " + JournalException.rootMessage(failure), failure);
             permit.release();
             throw reason;
         }

@@ -39,8 +39,12 @@ final class SqlTables {
 
     /** Creates missing tables, and rejects tables of another version. */
     static void prepare(Connection connection, String ddlResource) throws SQLException {
-        update(connection, "CREATE TABLE IF NOT EXISTS aitta_journal (schema_version INT NOT NULL, opened BIGINT NOT NULL)");
-        update(connection, "INSERT INTO aitta_journal SELECT " + VERSION + ", 0 WHERE NOT EXISTS (SELECT 1 FROM aitta_journal)");
+        update(
+                connection,
+                "CREATE TABLE IF NOT EXISTS aitta_journal (schema_version INT NOT NULL, opened BIGINT NOT NULL)");
+        update(
+                connection,
+                "INSERT INTO aitta_journal SELECT " + VERSION + ", 0 WHERE NOT EXISTS (SELECT 1 FROM aitta_journal)");
         checkVersion(connection);
         for (String sql : read(ddlResource).split(";")) {
             if (!sql.isBlank()) {
@@ -125,7 +129,13 @@ final class SqlTables {
         // H2 loads each row that it counts, so the first query takes few.
         for (int limit = 16; ; limit = Math.min(2 * limit, ROWS_AT_ONCE)) {
             var sizes = query(
-                    connection, sql, row -> new Size(row.getLong(1), row.getLong(2)), id, Math.max(from, last + 1), to, limit);
+                    connection,
+                    sql,
+                    row -> new Size(row.getLong(1), row.getLong(2)),
+                    id,
+                    Math.max(from, last + 1),
+                    to,
+                    limit);
             for (var size : sizes) {
                 bytes += size.bytes();
                 if (bytes > maxBytes && last >= 0) {

@@ -167,8 +167,8 @@ public final class DiskMonitor implements AutoCloseable {
         updateLevel(space.with(least, minFreeBytes, reserveBytes), fullest, least);
         return least >= minFreeBytes
                 ? null
-                : "the disk of " + fullest + " is full: " + least + " bytes are left, and a node needs "
-                        + minFreeBytes + " (aitta.health.min-free-space) to work reliably";
+                : "the disk of " + fullest + " is full: " + least + " bytes are left, and a node needs " + minFreeBytes
+                        + " (aitta.health.min-free-space) to work reliably";
     }
 
     private void updateLevel(DiskSpace now, Path directory, long bytes) {

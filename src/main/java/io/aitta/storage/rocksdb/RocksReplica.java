@@ -208,7 +208,9 @@ final class RocksReplica implements ReplicaStore {
         var snapshot = engine.db().getSnapshot();
         try (var options = new ReadOptions().setSnapshot(snapshot)) {
             var reader = new GenerationReader(engine, options, RowKeys.generationStart(dataId, generation));
-return gets.stream().map(get -> Queries.serve(get, reader, nowMillis)).toList();
+            return gets.stream()
+                    .map(get -> Queries.serve(get, reader, nowMillis))
+                    .toList();
         } finally {
             engine.db().releaseSnapshot(snapshot);
         }

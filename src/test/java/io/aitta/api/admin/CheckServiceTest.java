@@ -104,8 +104,8 @@ class CheckServiceTest {
                     messages,
                     live,
                     () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(planned, shortages)));
-            return Responses.done(
-                    checks.checkCluster(CheckClusterRequest.getDefaultInstance(), Responses.withinMillis(withinMillis)));
+            return Responses.done(checks.checkCluster(
+                    CheckClusterRequest.getDefaultInstance(), Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);
         }

@@ -120,7 +120,8 @@ class TopologyServiceTest {
             epoch -> CompletableFuture.completedFuture(
                     epoch.value() < epochs.size()
                             ? new HistoryReply.Found<>(epochs.get((int) epoch.value()))
-                            : new HistoryReply.Rejected<>(ErrorReason.EPOCH_NOT_FOUND, "there is no epoch " + epoch + " yet")),
+                            : new HistoryReply.Rejected<>(
+                                    ErrorReason.EPOCH_NOT_FOUND, "there is no epoch " + epoch + " yet")),
             (after, to) -> CompletableFuture.completedFuture(
                     new HistoryReply.Found<>(changes.subList((int) after.value(), (int) to.value()))));
 

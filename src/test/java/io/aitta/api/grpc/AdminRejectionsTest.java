@@ -293,8 +293,8 @@ class AdminRejectionsTest {
                 .setReplicas(5)
                 .build());
         assertThat(open.admin.submitted).last().isEqualTo(new AdminCommand.SetReplicas("_meta", 5));
-        open.admin.response =
-                new OrchestratorReply.Rejected(ErrorReason.NOT_ENOUGH_NODES, "n1 is the last node that could hold anything");
+        open.admin.response = new OrchestratorReply.Rejected(
+                ErrorReason.NOT_ENOUGH_NODES, "n1 is the last node that could hold anything");
         rejected(() -> call(DrainNodeRequest.newBuilder().setNode("n1").build()))
                 .with(Code.FAILED_PRECONDITION, "NOT_ENOUGH_NODES")
                 .saying("the last node");
@@ -313,7 +313,8 @@ class AdminRejectionsTest {
     private static Nonsense no(Message.Builder request, String reason, String field, String says) {
         Code code = reason.equals("PARTITION_NOT_FOUND")
                 ? Code.NOT_FOUND
-                : Code.valueOf(ApiException.of(ErrorReason.valueOf(reason), "").code().name());
+                : Code.valueOf(
+                        ApiException.of(ErrorReason.valueOf(reason), "").code().name());
         return new Nonsense(request.build(), code, reason, field, says);
     }
 

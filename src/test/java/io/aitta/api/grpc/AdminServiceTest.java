@@ -101,7 +101,9 @@ class AdminServiceTest {
         open.admin.response = OrchestratorReply.Rejected.of(new Rejection(reason, "because"));
         Code code = reason == Rejection.Reason.PARTITION_NOT_FOUND
                 ? Code.NOT_FOUND
-                : Code.valueOf(ApiException.of(ErrorReason.valueOf(reason.name()), "").code().name());
+                : Code.valueOf(ApiException.of(ErrorReason.valueOf(reason.name()), "")
+                        .code()
+                        .name());
         rejected(() -> admin.createTable(create("t").build()))
                 .with(code, reason.name())
                 .saying("because");

@@ -134,12 +134,14 @@ class HttpAuditTest {
                     .header("Origin", "http://evil.example")
                     .POST(HttpRequest.BodyPublishers.noBody()));
             assertThat(onlyLine())
-                    .matches("rejected: who=anyone" + FROM_HERE + "action=\"http Migrate\" reason=CROSS_SITE_REQUEST .*");
+                    .matches("rejected: who=anyone" + FROM_HERE
+                            + "action=\"http Migrate\" reason=CROSS_SITE_REQUEST .*");
             logged.list.clear();
             assertThat(firstLine(server, "GET /metrics HTTP/1.1\r\nHost: evil.example\r\n\r\n"))
                     .contains(" 403 ");
             assertThat(onlyLine())
-                    .matches("rejected: who=anyone" + FROM_HERE + "action=\"http /metrics\" reason=HOST_NOT_ALLOWED .*");
+                    .matches(
+                            "rejected: who=anyone" + FROM_HERE + "action=\"http /metrics\" reason=HOST_NOT_ALLOWED .*");
         }
         logged.list.clear();
         HttpGuard rejectsAll = (request, wanted) -> HttpGuard.Verdict.rejected(

@@ -66,7 +66,8 @@ class BatchServiceTest {
                 .getSet()
                 .getKey()
                 .toStringUtf8()) {
-            case "rejected" -> CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "one of three is up"));
+            case "rejected" ->
+                CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_QUORUM, "one of three is up"));
             case "unknown" -> CompletableFuture.completedFuture(new WriteReply.Unknown("timed out"));
             default -> null;
         };
@@ -243,7 +244,8 @@ class BatchServiceTest {
                 operation.getDelete().getKey().toStringUtf8().equals("rejected")
                         ? CompletableFuture.completedFuture(new Rejection(ErrorReason.OVERLOADED, "full"))
                         : null;
-        var deletes = kv.multiDelete(multiDelete("there", "rejected", "missing")).getDeletesList();
+        var deletes =
+                kv.multiDelete(multiDelete("there", "rejected", "missing")).getDeletesList();
         assertThat(deletes.get(0).getExisted()).isTrue();
         assertThat(deletes.get(1).getError()).isEqualTo(error(KeyError.Kind.KIND_UNAVAILABLE, "OVERLOADED", "full"));
         assertThat(deletes.get(2)).isEqualTo(KeyDelete.getDefaultInstance());

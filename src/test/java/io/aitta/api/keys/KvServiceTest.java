@@ -186,8 +186,16 @@ class KvServiceTest {
     @ParameterizedTest
     @EnumSource(
             names = {
-                "NO_QUORUM", "NO_PRIMARY", "DISK_STALLED", "PARTITION_NOT_FOUND", "TOO_STALE", "STOPPING", "OVERLOADED",
-                "DISK_FULL", "SCAN_EXPIRED", "DEADLINE_EXCEEDED"
+                "NO_QUORUM",
+                "NO_PRIMARY",
+                "DISK_STALLED",
+                "PARTITION_NOT_FOUND",
+                "TOO_STALE",
+                "STOPPING",
+                "OVERLOADED",
+                "DISK_FULL",
+                "SCAN_EXPIRED",
+                "DEADLINE_EXCEEDED"
             })
     void every_rejection_of_a_partition_keeps_its_name(ErrorReason reason) {
         open.partitions.onWrite = (partition, operation) -> CompletableFuture.completedFuture(rejectedWrite(reason));
@@ -201,9 +209,9 @@ class KvServiceTest {
                     case SCAN_EXPIRED -> Code.FAILED_PRECONDITION;
                     default -> Code.DEADLINE_EXCEEDED;
                 };
-        var rejections =
-                new Rejections[] {rejected(() -> kv.set(set("k", "v").build())), rejected(() -> kv.get(get("k").build()))
-                };
+        var rejections = new Rejections[] {
+            rejected(() -> kv.set(set("k", "v").build())), rejected(() -> kv.get(get("k").build()))
+        };
         for (var rejection : rejections) {
             rejection.with(code, reason.name()).saying("because");
             if (reason != ErrorReason.DEADLINE_EXCEEDED && reason != ErrorReason.SCAN_EXPIRED) {

@@ -66,8 +66,14 @@ class RedisServerTest {
     @Test
     void repliesComeInTheOrderOfTheCommands() {
         var late = new CompletableFuture<WriteReply>();
-        open.partitions.onWrite = (partition, operation) ->
-                operation.getRedis().getCommands(0).getArguments(1).toStringUtf8().equals("late") ? late : null;
+        open.partitions.onWrite = (partition, operation) -> operation
+                        .getRedis()
+                        .getCommands(0)
+                        .getArguments(1)
+                        .toStringUtf8()
+                        .equals("late")
+                ? late
+                : null;
         client.send("SET", "late", "1");
         client.send("SET", "soon", "2");
         client.send("GET", "soon");
@@ -224,7 +230,8 @@ class RedisServerTest {
     @Test
     void theKeysOfOneCommandAreReadAtOnePointInTime() {
         var keys = IntStream.range(0, 32).mapToObj(i -> "{snapshot}" + i).toList();
-        var table = new PartitionId("default", 1, KeyHash.partitionOf("{snapshot}".getBytes(StandardCharsets.UTF_8), 16));
+        var table =
+                new PartitionId("default", 1, KeyHash.partitionOf("{snapshot}".getBytes(StandardCharsets.UTF_8), 16));
         var value = new AtomicInteger();
         Runnable change = () -> {
             var next = ByteString.copyFromUtf8("v" + value.incrementAndGet());

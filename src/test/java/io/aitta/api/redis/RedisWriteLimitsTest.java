@@ -101,7 +101,12 @@ class RedisWriteLimitsTest {
     @ValueSource(booleans = {false, true})
     void aPartlyAppliedCommandIsNotReportedAsRejected(boolean isLost) {
         open.partitions.onWrite = (partition, operation) -> {
-            if (operation.getRedis().getCommands(0).getArguments(1).toStringUtf8().equals("a")) {
+            if (operation
+                    .getRedis()
+                    .getCommands(0)
+                    .getArguments(1)
+                    .toStringUtf8()
+                    .equals("a")) {
                 return respond(AWAY);
             }
             return isLost ? doneButLost(partition, operation) : null;

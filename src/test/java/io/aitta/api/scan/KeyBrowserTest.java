@@ -73,7 +73,8 @@ class KeyBrowserTest {
         "default, '', 10, 'AAAA', BAD_CURSOR, after",
         "default, '\\q', 10, '', BAD_RANGE, prefix",
     })
-    void what_is_wrong_is_named(String table, String prefix, int limit, String after, ErrorReason reason, String field) {
+    void what_is_wrong_is_named(
+            String table, String prefix, int limit, String after, ErrorReason reason, String field) {
         var failure = catchThrowable(() -> page(BrowseKeysRequest.newBuilder()
                 .setTable(table)
                 .setPrefix(prefix)

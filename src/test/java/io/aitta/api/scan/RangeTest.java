@@ -150,8 +150,8 @@ class RangeTest {
         rejected(() -> kv.deleteRange(removal("a").build()))
                 .with(Code.UNKNOWN, "OUTCOME_UNKNOWN")
                 .saying("SESSION_EXPIRED in partition 5", "in a new session");
-        open.partitions.onWrite =
-                (partition, operation) -> CompletableFuture.completedFuture(rejectedWhenApplied(ErrorReason.SESSION_REUSED));
+        open.partitions.onWrite = (partition, operation) ->
+                CompletableFuture.completedFuture(rejectedWhenApplied(ErrorReason.SESSION_REUSED));
         rejected(() -> kv.deleteRange(removal("a").build())).with(Code.FAILED_PRECONDITION, "SESSION_REUSED");
     }
 
@@ -199,8 +199,8 @@ class RangeTest {
 
     @Test
     void a_count_needs_all_partitions() {
-        open.partitions.scans.onCount =
-                partition -> partition.partition() == 3 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
+        open.partitions.scans.onCount = partition ->
+                partition.partition() == 3 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
         rejected(() -> kv.count(CountRequest.newBuilder().setTable("default").build()))
                 .with(Code.UNAVAILABLE, "NO_QUORUM");
     }

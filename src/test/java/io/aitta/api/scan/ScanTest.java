@@ -196,8 +196,8 @@ class ScanTest {
     @Test
     void keys_found_before_an_error_are_returned_and_the_error_comes_with_the_next_page() {
         put("k", 64);
-        scans.onScan =
-                ask -> ask.partition().partition() == 5 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
+        scans.onScan = ask ->
+                ask.partition().partition() == 5 ? new Rejection(ErrorReason.NO_QUORUM, "only a minority") : null;
         var page = kv.scanPage(whole().build());
         assertThat(page.getEntriesCount()).isPositive();
         rejected(() -> kv.scanPage(whole().setCursor(page.getCursor()).build()))

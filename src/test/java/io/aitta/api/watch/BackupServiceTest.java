@@ -308,8 +308,8 @@ class BackupServiceTest {
                 assertThat(events(records)).hasSize(10);
                 assertThat(records.get(records.size() - 1).hasEnd()).isTrue();
             }
-            scans.onScan =
-                    ask -> ask.query().snapshot().isEmpty() ? null : new Rejection(ErrorReason.SCAN_EXPIRED, "too slow");
+            scans.onScan = ask ->
+                    ask.query().snapshot().isEmpty() ? null : new Rejection(ErrorReason.SCAN_EXPIRED, "too slow");
             try (var stream = client.readPartition("default", PARTITION, Optional.empty())) {
                 assertThatThrownBy(() -> {
                             while (stream.next(Duration.ofSeconds(10)).isPresent()) {

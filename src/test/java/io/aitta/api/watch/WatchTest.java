@@ -188,7 +188,9 @@ class WatchTest {
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(2));
         var third = watch(0, 1);
         Eventually.holds(() -> assertThat(third.failure).isNotNull());
-        new Rejections(third.failure).with(Code.RESOURCE_EXHAUSTED, "OVERLOADED").saying("aitta.limits.watch-streams");
+        new Rejections(third.failure)
+                .with(Code.RESOURCE_EXHAUSTED, "OVERLOADED")
+                .saying("aitta.limits.watch-streams");
         first.cancel();
         Eventually.holds(() -> assertThat(open.topology.listeners).hasSize(1));
         var fourth = watch(0, 1);

@@ -324,7 +324,9 @@ class LiveCommandsTest extends SingleNodeFixture {
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)),
                 moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_DONE, 100)));
         var result = shell.run("-o", "json", "migrations", "--follow", "--all", "--until-done");
-        assertThat(result.out().lines()).hasSize(2).allMatch(line -> line.startsWith("{\"epoch\":\"50\",\"migrations\":["));
+        assertThat(result.out().lines())
+                .hasSize(2)
+                .allMatch(line -> line.startsWith("{\"epoch\":\"50\",\"migrations\":["));
     }
 
     /** An error from the cluster ends {@code --follow} here. A user would press Ctrl-C. */

@@ -87,8 +87,8 @@ class MovesProgressTest {
         progress.update(
                 "100 left",
                 moves(IntStream.rangeClosed(1, 100)
-                        .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.MIGRATION_PHASE_WAITING, 0))
-                        .toArray(Migration.Builder[]::new))
+                                .mapToObj(i -> move(i, "n1", "n4", MigrationPhase.MIGRATION_PHASE_WAITING, 0))
+                                .toArray(Migration.Builder[]::new))
                         .getMigrationsList());
         assertThat(shown().lines().toList()).hasSizeLessThan(24).contains("and 84 more");
     }

@@ -12,8 +12,7 @@ class NumbersTest {
     @ParameterizedTest
     @ValueSource(longs = {0, 1, -1, 10, 9_999_999_999L, Long.MAX_VALUE, Long.MIN_VALUE})
     void numbersAreRead(long number) {
-        assertThat(Numbers.read(ByteString.copyFromUtf8(Long.toString(number))))
-                .hasValue(number);
+        assertThat(Numbers.read(ByteString.copyFromUtf8(Long.toString(number)))).hasValue(number);
     }
 
     @ParameterizedTest

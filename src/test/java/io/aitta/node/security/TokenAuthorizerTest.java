@@ -52,7 +52,8 @@ class TokenAuthorizerTest {
         var caller = access.caller("Bearer " + old);
         access.replace(file("app " + Tokens.hashed(old) + " read-only:mine"));
         assertThatCode(() -> caller.require(Role.READ_ONLY, "mine")).doesNotThrowAnyException();
-        assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine"))).startsWith(ErrorReason.PERMISSION_DENIED + ": ");
+        assertThat(denied(() -> caller.require(Role.READ_WRITE, "mine")))
+                .startsWith(ErrorReason.PERMISSION_DENIED + ": ");
     }
 
     private static TokenFile file(String... lines) {

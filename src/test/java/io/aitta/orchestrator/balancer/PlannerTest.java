@@ -86,8 +86,10 @@ class PlannerTest {
 
     @Test
     void aNodeThatWasDeclaredLostAndIsBackStillHasAVoteUntilItIsReplaced() {
-        PlanWorld world =
-                new PlanWorld().nodes("n1", "n2", "n3").table("t", 2, "n1 n2").override("n2", NodeOverrides::declaredLost);
+        PlanWorld world = new PlanWorld()
+                .nodes("n1", "n2", "n3")
+                .table("t", 2, "n1 n2")
+                .override("n2", NodeOverrides::declaredLost);
         assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("n2"), id("n3"), Cause.REPAIR));
     }
 

@@ -50,8 +50,10 @@ class MoveStepsTest {
         @Test
         void aVoterStaysWhileTheOthersWouldHaveNoMajorityWithData() {
             var manual = move(Optional.empty(), some("n3"), Role.VOTER, Cause.MANUAL);
-            assertThat(next(REMOVE, group(P, "n1", "n2", "n3").needsSnapshot("n2"))).isInstanceOf(Next.Wait.class);
-            assertThat(next(manual, group(P, "n1", "n2", "n3").needsSnapshot("n2"))).isInstanceOf(Next.Wait.class);
+            assertThat(next(REMOVE, group(P, "n1", "n2", "n3").needsSnapshot("n2")))
+                    .isInstanceOf(Next.Wait.class);
+            assertThat(next(manual, group(P, "n1", "n2", "n3").needsSnapshot("n2")))
+                    .isInstanceOf(Next.Wait.class);
         }
 
         @Test

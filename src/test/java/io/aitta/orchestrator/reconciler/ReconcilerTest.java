@@ -31,10 +31,10 @@ import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
+import io.aitta.orchestrator.topology.TopologyCommand.AbortMove;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.EndMoves;
-import io.aitta.orchestrator.topology.TopologyCommand.AbortMove;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -647,7 +647,10 @@ class ReconcilerTest {
         promote(number, over.to().orElseThrow().value());
         partitions.set(number, partitions.get(number).without(over.from().orElseThrow()));
         moves = new Moves(
-                moves.begun(), inProgress, List.of(new FinishedMove(over, Outcome.DONE, "", 0)), moves.balancingPaused());
+                moves.begun(),
+                inProgress,
+                List.of(new FinishedMove(over, Outcome.DONE, "", 0)),
+                moves.balancingPaused());
     }
 
     private void cancel(long move) {

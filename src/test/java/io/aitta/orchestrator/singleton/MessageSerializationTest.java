@@ -9,9 +9,9 @@ import io.aitta.orchestrator.membership.SeedElection;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Primary;
+import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
@@ -47,7 +47,8 @@ class MessageSerializationTest {
         survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), registrar));
         survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), registrar));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.CreateTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.DEFAULT), requester));
+                new AdminCommand.CreateTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.DEFAULT),
+                requester));
         survives(new OrchestratorMessage.Change(
                 new AdminCommand.AlterTable(
                         "t", OptionalLong.of(5), Optional.of(TableOptions.Consistency.SESSION), OptionalInt.empty()),

@@ -24,9 +24,9 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
+import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
@@ -541,7 +541,9 @@ class OrchestratorTest {
         orchestrator.tell(submit(toN2));
         requester.expectNoMessage(Duration.ofMillis(200));
         orchestrator.tell(submit(new AdminCommand.SetNodeWeight(new NodeId("n1"), 7)));
-        assertThat(requester.expectMessageClass(Done.class)).as("others continue").isEqualTo(new Done(3, 0));
+        assertThat(requester.expectMessageClass(Done.class))
+                .as("others continue")
+                .isEqualTo(new Done(3, 0));
         agents.leftovers.clear();
         assertThat(requester.expectMessageClass(Done.class)).isEqualTo(new Done(4, 0));
         assertThat(current().partition(partition).orElseThrow().isHeldBy(new NodeId("n2")))

@@ -57,7 +57,8 @@ class ChangeLogTest {
             var hook = beforeNextRead;
             beforeNextRead = () -> {};
             hook.run();
-            return CompletableFuture.completedFuture(List.copyOf(rows.subMap(from, true, to, true).values()));
+            return CompletableFuture.completedFuture(
+                    List.copyOf(rows.subMap(from, true, to, true).values()));
         }
 
         void persist(BinlogEvent event) {
@@ -71,7 +72,10 @@ class ChangeLogTest {
         }
 
         void apply(long index, long term) {
-            applied = ApplyStateRecord.newBuilder().setAppliedIndex(index).setAppliedTerm(term).build();
+            applied = ApplyStateRecord.newBuilder()
+                    .setAppliedIndex(index)
+                    .setAppliedTerm(term)
+                    .build();
         }
 
         Entry write(Change... changes) {
@@ -98,7 +102,10 @@ class ChangeLogTest {
         void fetch(Binlog source, int maxChunks) {
             long after = 0;
             for (int i = 0; i < maxChunks; i++) {
-                var entries = source.log.entriesAfter(after, source.applied).toCompletableFuture().join();
+                var entries = source.log
+                        .entriesAfter(after, source.applied)
+                        .toCompletableFuture()
+                        .join();
                 if (entries.isEmpty()) {
                     return;
                 }
@@ -125,7 +132,9 @@ class ChangeLogTest {
                 var page = log.changes(at, applied, span, PLENTY).orElseThrow();
                 for (var entry : page.entries()) {
                     for (var change : entry.changes().getChangesList()) {
-                        String to = change.getTo().isEmpty() ? "" : " to " + change.getTo().toStringUtf8();
+                        String to = change.getTo().isEmpty()
+                                ? ""
+                                : " to " + change.getTo().toStringUtf8();
                         told.add(entry.index() + " " + change.getKey().toStringUtf8() + to);
                     }
                 }
@@ -155,8 +164,10 @@ class ChangeLogTest {
     }
 
     private static Entry entry(long index, long term, Change... changes) {
-        byte[] data = EffectsCodec.encode(Effects.newBuilder().setTimestampMillis(7).addAllChanges(List.of(changes)));
-        return new Entry(new LogIndex(index), new Term(term), changes.length == 0 ? Command.NOOP : new Command.Data(data));
+        byte[] data =
+                EffectsCodec.encode(Effects.newBuilder().setTimestampMillis(7).addAllChanges(List.of(changes)));
+        return new Entry(
+                new LogIndex(index), new Term(term), changes.length == 0 ? Command.NOOP : new Command.Data(data));
     }
 
     @Test
@@ -167,7 +178,8 @@ class ChangeLogTest {
         for (int round = 0; round < 2; round++) {
             assertThat(binlog.all(0)).containsExactly("1 a", "1 b", "3 a");
             assertThat(binlog.all(1)).containsExactly("3 a");
-            assertThat(binlog.page(0).orElseThrow().entries().get(0).changes().getTimestampMillis()).isEqualTo(7);
+            assertThat(binlog.page(0).orElseThrow().entries().get(0).changes().getTimestampMillis())
+                    .isEqualTo(7);
             binlog.checkpoint(PLENTY, 0);
             binlog.restart();
         }
@@ -183,7 +195,11 @@ class ChangeLogTest {
     @Test
     void onlyChangesInTheSpanAreReturnedAndARemovedRangeIsCutToIt() {
         binlog.write(set("a", 1), set("b", 1), set("c", 1));
-        binlog.write(Change.newBuilder().setKind(Change.Kind.RANGE_DELETED).setKey(utf8("a")).setTo(utf8("c")).build());
+        binlog.write(Change.newBuilder()
+                .setKind(Change.Kind.RANGE_DELETED)
+                .setKey(utf8("a"))
+                .setTo(utf8("c"))
+                .build());
         assertThat(binlog.all(0, KeySpan.ofKey(utf8("b")))).containsExactly("1 b", "2 b to b\0");
         assertThat(binlog.all(0, new KeySpan(utf8("c"), utf8("")))).containsExactly("1 c");
     }
@@ -196,8 +212,15 @@ class ChangeLogTest {
         var first = binlog.log.changes(0, binlog.applied, KeySpan.ALL, 2500).orElseThrow();
         assertThat(first.entries()).hasSize(2);
         assertThat(first.lookedAtTo()).isEqualTo(2);
-        assertThat(binlog.log.changes(2, binlog.applied, KeySpan.ALL, 1).orElseThrow().entries()).hasSize(1);
-        assertThat(binlog.log.changes(0, binlog.applied, KeySpan.ofKey(utf8("b")), 2500).orElseThrow().entries())
+        assertThat(binlog.log
+                        .changes(2, binlog.applied, KeySpan.ALL, 1)
+                        .orElseThrow()
+                        .entries())
+                .hasSize(1);
+        assertThat(binlog.log
+                        .changes(0, binlog.applied, KeySpan.ofKey(utf8("b")), 2500)
+                        .orElseThrow()
+                        .entries())
                 .as("changes outside the span do not count")
                 .hasSize(10);
     }
@@ -216,7 +239,9 @@ class ChangeLogTest {
         }
         binlog.rows.clear();
         assertThat(binlog.all(3)).containsExactly("4 a", "5 a");
-        assertThatThrownBy(() -> binlog.page(2)).isInstanceOf(JournalException.class).hasMessageContaining("missing");
+        assertThatThrownBy(() -> binlog.page(2))
+                .isInstanceOf(JournalException.class)
+                .hasMessageContaining("missing");
     }
 
     @Test
@@ -312,7 +337,8 @@ class ChangeLogTest {
             int committed = expected.size();
             if (random.nextInt(4) == 0) {
                 term++;
-                entries.subList(random.nextInt(committed, entries.size() + 1), entries.size()).clear();
+                entries.subList(random.nextInt(committed, entries.size() + 1), entries.size())
+                        .clear();
             }
             var row = new Entry[1 + random.nextInt(3)];
             for (int i = 0; i < row.length; i++) {

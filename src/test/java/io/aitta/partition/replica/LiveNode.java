@@ -117,7 +117,8 @@ public final class LiveNode implements AutoCloseable {
                         256,
                         1 << 20,
                         1 << 10),
-                new ReplicaContext.ReplicaLimits(1_000, 16 << 20, 1_000, 256, 512 << 10, 1 << 20, 16 << 20, Duration.ofDays(30)),
+                new ReplicaContext.ReplicaLimits(
+                        1_000, 16 << 20, 1_000, 256, 512 << 10, 1 << 20, 16 << 20, Duration.ofDays(30)),
                 snapshotLimits,
                 store,
                 journal.binlogs(),

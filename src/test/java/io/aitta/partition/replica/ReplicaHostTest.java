@@ -131,7 +131,9 @@ class ReplicaHostTest {
 
         var requester = n1.kit.<Replica.Response>createTestProbe();
         var operation = Operations.set(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("v"), null);
-        n1.entities.of(P, Statuses.N2).tell(Requests.write(7, 0, false, 10_000, requester.getRef(), 0, List.of(operation)));
+        n1.entities
+                .of(P, Statuses.N2)
+                .tell(Requests.write(7, 0, false, 10_000, requester.getRef(), 0, List.of(operation)));
         var written = requester.expectMessageClass(Replica.Written.class);
         assertThat(written.outcomes().get(0).group()).isEqualTo(7);
     }

@@ -121,7 +121,8 @@ class ReplicaLimitsTest extends LiveGroup {
         var node = nodes.get(0);
         int before = 200_000;
         node.write(P, "k", new byte[before]);
-        var append = TestOperations.append(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("+"), 0, 512 << 10, null);
+        var append =
+                TestOperations.append(ByteString.copyFromUtf8("k"), ByteString.copyFromUtf8("+"), 0, 512 << 10, null);
         var responses = new CopyOnWriteArrayList<WriteReply>();
         node.router.writeAll(
                 P,

@@ -177,7 +177,8 @@ final class ShellNode {
                             8,
                             256 << 10,
                             1 << 10),
-                    new ReplicaContext.ReplicaLimits(24, 2 << 20, 12, 8, 512 << 10, 1 << 20, 1 << 20, Duration.ofDays(30)),
+                    new ReplicaContext.ReplicaLimits(
+                            24, 2 << 20, 12, 8, 512 << 10, 1 << 20, 1 << 20, Duration.ofDays(30)),
                     snapshotLimits,
                     store,
                     disk.binlogs(),
@@ -343,7 +344,8 @@ final class ShellNode {
                 received = new SnapshotServer.Pull(
                         pull.partition(), pull.transfer(), pull.afterRow(), refTo(from.homeOf(pull.replyTo())));
             } else if (message instanceof SnapshotServer.PullHistory pull) {
-                received = new SnapshotServer.PullHistory(pull.transfer(), pull.after(), refTo(from.homeOf(pull.replyTo())));
+                received = new SnapshotServer.PullHistory(
+                        pull.transfer(), pull.after(), refTo(from.homeOf(pull.replyTo())));
             } else if (message instanceof SnapshotServer.HistoryChunk chunk) {
                 fitting(chunk.event());
             } else if (message instanceof SnapshotServer.Chunk chunk) {

@@ -108,6 +108,7 @@ class SnapshotFetcherTest {
     }
 
     private static LocalReplica replica(RocksStore store, LocalReplicas replicas) {
-        return FakeReplicas.add(replicas, N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P));
+        return FakeReplicas.add(
+                replicas, N1, P, KIT.<Replica.Command>createTestProbe().getRef(), store.replica(P));
     }
 }

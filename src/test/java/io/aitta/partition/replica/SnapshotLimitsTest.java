@@ -35,7 +35,9 @@ class SnapshotLimitsTest {
         var limits = new SnapshotLimits(4, 0);
         limits.limitBy(bytes -> bytes <= 100 * MIB);
         limits.beginFetch();
-        assertThat(limits.mayContinue(60 * MIB, 1000 * MIB, 0)).as("small so far").isTrue();
+        assertThat(limits.mayContinue(60 * MIB, 1000 * MIB, 0))
+                .as("small so far")
+                .isTrue();
         assertThat(limits.mayContinue(960 * MIB, 1000 * MIB, 0))
                 .as("nearly complete")
                 .isTrue();
@@ -73,8 +75,8 @@ class SnapshotLimitsTest {
     void aBandwidthTooSmallToBeOfUseIsRejected() {
         assertThat(SnapshotLimits.read(TestSettings.with(Map.of())).maxSnapshots())
                 .isEqualTo(4);
-        assertThatThrownBy(
-                        () -> SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
+        assertThatThrownBy(() ->
+                        SnapshotLimits.read(TestSettings.with(Map.of("aitta.replica.snapshot-bandwidth", "1 KiB"))))
                 .isInstanceOf(ConfigException.class)
                 .hasMessageContaining("snapshot-bandwidth")
                 .hasMessageContaining("at least 1 MiB");

@@ -97,8 +97,12 @@ class SnapshotTransferTest {
         var copy = n2.replicas.get(p);
         var keys = new ArrayList<String>();
         for (long after = 0; after < copy.appliedIndex(); ) {
-            var page = copy.changes().changes(after, copy.store().applyState(), KeySpan.ALL, MIB).orElseThrow();
-            page.entries().forEach(entry -> keys.add(entry.changes().getChanges(0).getKey().toStringUtf8()));
+            var page = copy.changes()
+                    .changes(after, copy.store().applyState(), KeySpan.ALL, MIB)
+                    .orElseThrow();
+            page.entries()
+                    .forEach(entry ->
+                            keys.add(entry.changes().getChanges(0).getKey().toStringUtf8()));
             after = page.lookedAtTo();
         }
         assertThat(keys).isEqualTo(IntStream.range(0, 12).mapToObj(i -> "k" + i).toList());
@@ -171,7 +175,8 @@ class SnapshotTransferTest {
 
         limits.endFetch();
         n2.await(
-                "it gets entries again", () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
+                "it gets entries again",
+                () -> isInstalled(p) && n2.replicas.get(p).getsNewEntries());
     }
 
     /** The primary repeats its offer, so one may arrive while the first snapshot is being installed. */

@@ -129,7 +129,8 @@ class PartitionRouterTest {
         var write = written(Acknowledgement.QUORUM, LONG, key("a"), key("b"));
         write.replyTo()
                 .tell(new Replica.Settled(
-                        new Rejection(ErrorReason.OVERLOADED, "full"), List.of(new Replica.Range(write.group(), 1, 1))));
+                        new Rejection(ErrorReason.OVERLOADED, "full"),
+                        List.of(new Replica.Range(write.group(), 1, 1))));
         write.replyTo().tell(new Replica.Written(1, List.of(new Replica.Outcomes(write.group(), 0, outcomes("A")))));
 
         var told = responses.await(2);

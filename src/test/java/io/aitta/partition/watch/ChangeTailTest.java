@@ -8,7 +8,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeReplicas;
-import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;

@@ -87,9 +87,8 @@ class StoredChangesTest {
         }
         return kind < 5
                 ? operation.setDelete(DeleteRequest.newBuilder().setKey(key))
-                : operation.setSet(SetRequest.newBuilder()
-                        .setKey(key)
-                        .setValue(ByteString.copyFromUtf8("v" + random.nextInt())));
+                : operation.setSet(
+                        SetRequest.newBuilder().setKey(key).setValue(ByteString.copyFromUtf8("v" + random.nextInt())));
     }
 
     private void await(Runnable assertion) {

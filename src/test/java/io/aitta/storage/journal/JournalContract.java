@@ -203,9 +203,12 @@ abstract class JournalContract {
     @Test
     void aRowIsNeverOverwritten() {
         Rig.await(Rig.write(journal, "a", 1, new byte[10]));
-        assertThatThrownBy(() -> Rig.await(Rig.write(journal, "a", 1, new byte[20]))).isNotNull();
+        assertThatThrownBy(() -> Rig.await(Rig.write(journal, "a", 1, new byte[20])))
+                .isNotNull();
         assertThat(journal.whyClosed()).isEmpty();
-        assertThat(Rig.rows(journal, "a")).extracting(row -> row.payload().length).containsExactly(10);
+        assertThat(Rig.rows(journal, "a"))
+                .extracting(row -> row.payload().length)
+                .containsExactly(10);
     }
 
     /** Each replica always has one write in progress, and purges all but its newest row after every five. */

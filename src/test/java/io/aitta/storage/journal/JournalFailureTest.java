@@ -50,7 +50,8 @@ class JournalFailureTest {
      */
     @ParameterizedTest
     @ValueSource(strings = {"segments", "h2"})
-    void afterAFailedFsyncNothingIsAcknowledgedUntilItsDataWasDiscardedOrTheDatabaseReopened(String backend) throws Exception {
+    void afterAFailedFsyncNothingIsAcknowledgedUntilItsDataWasDiscardedOrTheDatabaseReopened(String backend)
+            throws Exception {
         var config = Rig.config(backend, directory.resolve("other"));
         var failNextFsync = new AtomicBoolean();
         var mustReopen = new AtomicBoolean();

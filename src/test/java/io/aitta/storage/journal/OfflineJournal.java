@@ -70,7 +70,8 @@ public final class OfflineJournal {
                     .flatMap(row -> row.sequenceNumber() == sequenceNumber ? change.apply(row) : Stream.of(row))
                     .toList();
             var segments = journal.segments();
-            var checkpoint = Rig.await(journal.readers().submit(() -> segments.reader().newestSnapshot(persistenceId)));
+            var checkpoint =
+                    Rig.await(journal.readers().submit(() -> segments.reader().newestSnapshot(persistenceId)));
             Rig.await(segments.drop(persistenceId));
             Rig.await(segments.append(persistenceId, rows));
             checkpoint.ifPresent(row -> Rig.await(segments.saveSnapshot(persistenceId, row)));

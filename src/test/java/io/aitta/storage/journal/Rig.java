@@ -163,7 +163,8 @@ final class Rig {
         }
         var write = AtomicWrite.apply(PersistentRepr.apply(payload, sequenceNumber, id, "", false, null, "writer"));
         var writes = CollectionConverters.asScala(List.of(write)).toList();
-        return FutureConverters.asJava(DAOS.computeIfAbsent(journal.sql(), Rig::dao).asyncWriteMessages(writes))
+        return FutureConverters.asJava(
+                        DAOS.computeIfAbsent(journal.sql(), Rig::dao).asyncWriteMessages(writes))
                 .thenRun(() -> {});
     }
 

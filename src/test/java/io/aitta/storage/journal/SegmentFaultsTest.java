@@ -87,7 +87,9 @@ class SegmentFaultsTest {
                     journal = new SegmentJournal(disk, settings, JournalMetrics.none(), corruption);
                     workUntilKilled();
                 } catch (JournalException e) {
-                    assertThat(e).as("seed %d", seed).hasMessageMatching(".*cannot be opened.*(Input/output error|dead)");
+                    assertThat(e)
+                            .as("seed %d", seed)
+                            .hasMessageMatching(".*cannot be opened.*(Input/output error|dead)");
                 }
                 disk.restart(random.nextBoolean());
             }
@@ -187,8 +189,12 @@ class SegmentFaultsTest {
                     found.events().put(row.sequenceNumber(), Arrays.hashCode(row.payload()));
                 }
                 for (var snapshot : log.index().snapshots(id, SnapshotSelectionCriteria.latest())) {
-                    var row = log.snapshot(id, SnapshotSelectionCriteria.create(snapshot.sequenceNumber(), Long.MAX_VALUE));
-                    found.snapshots().put(snapshot.sequenceNumber(), Arrays.hashCode(row.orElseThrow().payload()));
+                    var row = log.snapshot(
+                            id, SnapshotSelectionCriteria.create(snapshot.sequenceNumber(), Long.MAX_VALUE));
+                    found.snapshots()
+                            .put(
+                                    snapshot.sequenceNumber(),
+                                    Arrays.hashCode(row.orElseThrow().payload()));
                 }
                 var allowed = new ArrayList<>(List.of(model.get(id), possible.getOrDefault(id, model.get(id))));
                 assertThat(found).as("seed %d, binlog %s", seed, id).isIn(allowed);

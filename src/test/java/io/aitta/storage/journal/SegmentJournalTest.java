@@ -94,7 +94,8 @@ class SegmentJournalTest extends JournalContract {
     @Test
     void theWritesOfAllReplicasShareOneFsyncAndABadOneFailsAlone(@TempDir Path own) {
         var fsyncs = new AtomicInteger();
-        try (var journal = Rig.openIntercepted(Rig.segments(own), operation -> fsyncs.addAndGet(operation.equals("sync") ? 1 : 0) >= 0)) {
+        try (var journal = Rig.openIntercepted(
+                Rig.segments(own), operation -> fsyncs.addAndGet(operation.equals("sync") ? 1 : 0) >= 0)) {
             Rig.await(Rig.write(journal, "bad", 1, new byte[10]));
             var good = new ArrayList<CompletionStage<Void>>();
             CompletionStage<Void> bad;

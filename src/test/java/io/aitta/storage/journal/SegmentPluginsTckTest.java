@@ -79,6 +79,8 @@ class SegmentPluginsTckTest {
                 throw failed.throwable().getOrElse(() -> new AssertionError(failed.message()));
             }
         }
-        assertThat(events).anyMatch(event -> event instanceof TestSucceeded passed && passed.testName().equals(test));
+        assertThat(events)
+                .anyMatch(event -> event instanceof TestSucceeded passed
+                        && passed.testName().equals(test));
     }
 }

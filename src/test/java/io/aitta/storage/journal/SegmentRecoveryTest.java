@@ -142,7 +142,9 @@ class SegmentRecoveryTest {
 
     @Test
     void anOutdatedManifestDoesNotHideSegments() throws IOException {
-        assertCorruptWith(manifest, new SegmentManifest(1, 2, Segment.HEADER_BYTES).encode().array());
+        assertCorruptWith(
+                manifest,
+                new SegmentManifest(1, 2, Segment.HEADER_BYTES).encode().array());
     }
 
     @Test
@@ -157,7 +159,8 @@ class SegmentRecoveryTest {
     @Test
     void aLogOfAnotherVersionIsRejectedAndNotCalledCorrupt() throws IOException {
         var newer = ByteBuffer.wrap(Files.readAllBytes(manifest)).putInt(4, 99);
-        Files.write(manifest, newer.putInt(0, Segment.crc(newer, 0, newer.limit())).array());
+        Files.write(
+                manifest, newer.putInt(0, Segment.crc(newer, 0, newer.limit())).array());
         assertThatThrownBy(this::open)
                 .hasMessageContainingAll("version 99", "start the release that wrote them")
                 .matches(failure -> Corruption.evidenceIn(failure).isEmpty());
@@ -166,21 +169,24 @@ class SegmentRecoveryTest {
     /** A header and one frame, with records of each kind. The bytes come from the Javadoc of the formats, not from this code. */
     @Test
     void theFormatOfVersionOneIsRead(@TempDir Path own) throws IOException {
-        Files.write(own.resolve("segments.manifest"), HexFormat.of().parseHex("22ed9573000000010000000000000007000000000000000700000180"));
+        Files.write(
+                own.resolve("segments.manifest"),
+                HexFormat.of().parseHex("22ed9573000000010000000000000007000000000000000700000180"));
         Files.createDirectory(own.resolve("segments"));
         Files.write(
                 own.resolve("segments/0000000000000007.log"),
                 HexFormat.of()
-                        .parseHex("bfce87ba11223344000000000000000700000063"
-                                + "246ad2d6112233440000016c"
-                                + "ced8593e0000002c000000000000000004000000000000000900016100000004000173000261640001770102"
-                                + "6ccdd2660000002c000000000000000005000000000000000900016100000004000173000261640001770102"
-                                + "fd14e2da0000002c010000000000000004000000000000000900016100000004000173000261640001770102"
-                                + "5f0169320000002c010000000000000005000000000000000900016100000004000173000261640001770102"
-                                + "a9412eb60000002c020000000000000004000000000000000900016100000004000173000261640001770102"
-                                + "38981e120000002c030000000000000005000000000000000900016100000004000173000261640001770102"
-                                + "0f6e76d10000002c000000000000000001000000000000000900016200000004000173000261640001770102"
-                                + "624913690000002c040000000000000000000000000000000900016200000004000173000261640001770102"));
+                        .parseHex(
+                                "bfce87ba11223344000000000000000700000063"
+                                        + "246ad2d6112233440000016c"
+                                        + "ced8593e0000002c000000000000000004000000000000000900016100000004000173000261640001770102"
+                                        + "6ccdd2660000002c000000000000000005000000000000000900016100000004000173000261640001770102"
+                                        + "fd14e2da0000002c010000000000000004000000000000000900016100000004000173000261640001770102"
+                                        + "5f0169320000002c010000000000000005000000000000000900016100000004000173000261640001770102"
+                                        + "a9412eb60000002c020000000000000004000000000000000900016100000004000173000261640001770102"
+                                        + "38981e120000002c030000000000000005000000000000000900016100000004000173000261640001770102"
+                                        + "0f6e76d10000002c000000000000000001000000000000000900016200000004000173000261640001770102"
+                                        + "624913690000002c040000000000000000000000000000000900016200000004000173000261640001770102"));
         try (var log = SegmentLog.openReadOnly(own)) {
             assertThat(log.persistenceIds()).containsExactly("a");
             assertThat(rows(log))

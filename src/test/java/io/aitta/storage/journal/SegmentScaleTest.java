@@ -43,7 +43,12 @@ class SegmentScaleTest {
             }
             System.out.printf(
                     "%,d entries in %,d MiB: recovered in %.1f s (%.1f s of CPU), index of %.1f MiB, 100 old entries in %d us%n",
-                    rows * REPLICAS, log.bytes() >> 20, seconds, cpuSeconds, heap / 1048576.0, (System.nanoTime() - begun) / 1_000_000);
+                    rows * REPLICAS,
+                    log.bytes() >> 20,
+                    seconds,
+                    cpuSeconds,
+                    heap / 1048576.0,
+                    (System.nanoTime() - begun) / 1_000_000);
             assertThat(heap).isLessThan(10 * rows * REPLICAS + (2 << 20));
             assertThat(cpuSeconds).isLessThan(10.0 * (BYTES >> 30));
         }

@@ -228,7 +228,10 @@ class ApplyPropertyTest {
 
     private List<Outcome> applyNext(ReplicaStore replica, List<Entry> entries) {
         int index = (int) replica.applyState().getAppliedIndex();
-        var result = Entries.evaluate(replica, entries.get(index).timestampMillis(), entries.get(index).bytes());
+        var result = Entries.evaluate(
+                replica,
+                entries.get(index).timestampMillis(),
+                entries.get(index).bytes());
         replica.apply(index + 1, 1, result.entry());
         log.putIfAbsent(index + 1, result.entry());
         return result.outcomes().stream().map(Writes::parse).toList();
@@ -380,8 +383,9 @@ class ApplyPropertyTest {
                         Combinators.combine(keys, names, names)
                                 .as((key, one, other) -> Commands.write("hdel", key, one, other)),
                         Combinators.combine(keys, keys, Arbitraries.of(true, false))
-                                .as((key, to, keep) ->
-                                        keep ? Commands.write("copy", key, to, "REPLACE") : Commands.write("rename", key, to)),
+                                .as((key, to, keep) -> keep
+                                        ? Commands.write("copy", key, to, "REPLACE")
+                                        : Commands.write("rename", key, to)),
                         Combinators.combine(keys, values, times, conditions, Arbitraries.of(true, false))
                                 .as((key, value, time, condition, previous) ->
                                         TestOperations.set(key, value, time, condition, previous, null)),
@@ -456,11 +460,14 @@ class ApplyPropertyTest {
     private Arbitrary<TransactionOperation> writes() {
         return Arbitraries.oneOf(
                 sets().map(set -> TransactionOperation.newBuilder()
-                        .setSet(TransactionOperation.Set.newBuilder().setKey(set.getKey()).setValue(set.getValue()).setTimeToLiveMillis(set.getTimeToLiveMillis()))
+                        .setSet(TransactionOperation.Set.newBuilder()
+                                .setKey(set.getKey())
+                                .setValue(set.getValue())
+                                .setTimeToLiveMillis(set.getTimeToLiveMillis()))
                         .build()),
-                deletes()
-                        .map(delete ->
-                                TransactionOperation.newBuilder().setDelete(TransactionOperation.Delete.newBuilder().setKey(delete.getKey())).build()));
+                deletes().map(delete -> TransactionOperation.newBuilder()
+                        .setDelete(TransactionOperation.Delete.newBuilder().setKey(delete.getKey()))
+                        .build()));
     }
 
     private Arbitrary<Compare> compares() {

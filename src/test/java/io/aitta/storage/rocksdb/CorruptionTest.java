@@ -4,9 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.TestOperations;
-import io.aitta.kv.Operations;
 import io.aitta.partition.replica.FakeStore;
 import java.io.IOException;
 import java.nio.file.Path;

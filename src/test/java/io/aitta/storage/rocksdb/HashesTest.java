@@ -59,7 +59,8 @@ class HashesTest {
         var first = read(command("hkeys", "h").toBuilder().setMaxItems(2).build());
         assertThat(texts(first)).containsExactly("a", "b");
 
-        var rest = read(command("hvals", "h").toBuilder().setCursor(first.getNext()).build());
+        var rest = read(
+                command("hvals", "h").toBuilder().setCursor(first.getNext()).build());
         assertThat(texts(rest)).containsExactly("3");
         assertThat(rest.hasNext()).isFalse();
     }
@@ -111,7 +112,8 @@ class HashesTest {
     void valuesAndCommandsAreReadTogether() {
         apply(replica, set("v", "text"), hash("h", Map.of("a", "1")));
         var value = Writes.gets("v").get(0);
-        var prefetched = Commands.read(command("get", "v")).toBuilder().setKey(utf8("v")).build();
+        var prefetched =
+                Commands.read(command("get", "v")).toBuilder().setKey(utf8("v")).build();
 
         var batched = replica.get(List.of(value, prefetched), 1);
         var oneByOne = replica.get(List.of(value, prefetched, Commands.read(command("hget", "h", "a"))), 1);

@@ -58,7 +58,8 @@ class ReadCostTest {
     void newFieldsAreSetWithoutLookingAtThem() throws RocksDBException {
         var outcome = Writes.apply(replica, hash("a", "past", 50)).get(0);
         assertThat(outcome.hasSetFields()).isTrue();
-        assertThat(replica.get(Writes.gets("a"), 1).get(0).getValue().getFields()).isEqualTo(1 + 50);
+        assertThat(replica.get(Writes.gets("a"), 1).get(0).getValue().getFields())
+                .isEqualTo(1 + 50);
         assertThat(removedRowsLookedAt()).isZero();
     }
 

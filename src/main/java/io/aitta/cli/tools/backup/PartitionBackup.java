@@ -6,8 +6,8 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.common.Backoff;
 import io.aitta.proto.v1.BackupBegin;
-import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.BackupPosition;
+import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Table;
 import java.io.IOException;
@@ -139,7 +139,8 @@ final class PartitionBackup {
                                                     == record.getBegin().getAfterIndex())
                                             .isPresent())
                     : record.hasEvents()
-                            || record.hasEnd() && record.getEnd().getPosition().getTableEpoch() == begin.getTableEpoch();
+                            || record.hasEnd()
+                                    && record.getEnd().getPosition().getTableEpoch() == begin.getTableEpoch();
             if (!expected) {
                 throw new BackupException("the node's response to reading partition " + partition + " of table '"
                         + table.getName() + "' violates the protocol");

@@ -164,7 +164,9 @@ final class Operations {
 
     /** Returns null if the key was written. */
     private static String error(WriteOutcome outcome) {
-        return outcome instanceof WriteOutcome.Failed failed ? failed.error().reason().name() : null;
+        return outcome instanceof WriteOutcome.Failed failed
+                ? failed.error().reason().name()
+                : null;
     }
 
     // ---- results

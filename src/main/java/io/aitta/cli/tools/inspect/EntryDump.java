@@ -44,7 +44,8 @@ public record EntryDump(String partition, long row, long index, long term, Strin
                     partition, row, taken.index(), taken.term(), "checkpoint", "kept from entry " + taken.keepFrom());
         }
         if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
-            String what = trimmed.to().equals(LogIndex.ZERO) ? "nothing removed" : "removed up to entry " + trimmed.to();
+            String what =
+                    trimmed.to().equals(LogIndex.ZERO) ? "nothing removed" : "removed up to entry " + trimmed.to();
             return one(partition, row, LogIndex.ZERO, Term.ZERO, "retention", what);
         }
         var installed = (BinlogEvent.SnapshotInstalled) event;

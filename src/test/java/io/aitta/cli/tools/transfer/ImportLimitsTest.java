@@ -73,7 +73,12 @@ class ImportLimitsTest {
     @Test
     void writesToAFullDiskFailWithoutPauses() {
         var full = new AittaException.Rejected(
-                AittaException.Rejected.Kind.EXHAUSTED, ErrorReason.DISK_FULL, "full", Duration.ofSeconds(5), Map.of(), null);
+                AittaException.Rejected.Kind.EXHAUSTED,
+                ErrorReason.DISK_FULL,
+                "full",
+                Duration.ofSeconds(5),
+                Map.of(),
+                null);
         var window = new WriteWindow<Boolean>(512, 5);
         var errors = new ArrayList<AittaException>();
         for (int i = 0; i < 512; i++) {

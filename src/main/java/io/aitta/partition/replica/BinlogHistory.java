@@ -26,19 +26,19 @@ record BinlogHistory(
 
     @Override
     public CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo) {
-        var piece = history.pieceAfter(after, upTo.getAppliedIndex(), upTo.getAppliedTerm());
-        if (piece.isEmpty()) {
+        var chunk = history.chunkAfter(after, upTo.getAppliedIndex(), upTo.getAppliedTerm());
+        if (chunk.isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }
-        return rows.apply(piece.get().getFirstRow(), piece.get().getLastRow()).thenCompose(found -> {
-            var entries = BinlogAdapters.decoding(corruption, () -> History.entriesOf(piece.get(), found));
+        return rows.apply(chunk.get().getFirstRow(), chunk.get().getLastRow()).thenCompose(found -> {
+            var entries = BinlogAdapters.decoding(corruption, () -> History.entriesOf(chunk.get(), found));
             if (!entries.isEmpty()) {
                 return CompletableFuture.completedFuture(entries);
             }
-            if (piece.equals(history.pieceAfter(after, upTo.getAppliedIndex(), upTo.getAppliedTerm()))) {
-                throw new JournalException("the row of entry " + piece.get().getFirstIndex() + " is missing");
+            if (chunk.equals(history.chunkAfter(after, upTo.getAppliedIndex(), upTo.getAppliedTerm()))) {
+                throw new JournalException("the row of entry " + chunk.get().getFirstIndex() + " is missing");
             }
-            // The piece was purged during the read.
+            // The chunk was purged during the read.
             return entriesAfter(after, upTo);
         });
     }

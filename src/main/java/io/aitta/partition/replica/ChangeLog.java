@@ -75,7 +75,7 @@ public final class ChangeLog {
 
     /**
      * The changes that entries after {@code after} made in a span, in the log's order. Entries without changes in the
-     * span are left out. One call searches about {@link History#PIECE_BYTES}, so the result may be empty although more
+     * span are left out. One call searches about {@link History#CHUNK_BYTES}, so the result may be empty although more
      * changes follow.
      *
      * @param upTo an apply state that the replica's store has had; later entries are left out
@@ -122,7 +122,7 @@ public final class ChangeLog {
     }
 
     /**
-     * The oldest retained entries after {@code after} and up to an apply state, about {@link History#PIECE_BYTES} of
+     * The oldest retained entries after {@code after} and up to an apply state, about {@link History#CHUNK_BYTES} of
      * them. They are consecutive. Empty if there are none. Does not block.
      */
     CompletionStage<List<Entry>> entriesAfter(long after, ApplyStateRecord upTo) {
@@ -141,7 +141,7 @@ public final class ChangeLog {
         long bytes = 0;
         for (var entry : recent.tailMap(after, false).values()) {
             bytes += entry.size();
-            if (entry.index().isAfter(last.index()) || bytes > History.PIECE_BYTES && !entries.isEmpty()) {
+            if (entry.index().isAfter(last.index()) || bytes > History.CHUNK_BYTES && !entries.isEmpty()) {
                 break;
             }
             entries.add(entry);

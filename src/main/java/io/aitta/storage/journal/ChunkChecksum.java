@@ -24,7 +24,7 @@ final class ChunkChecksum {
 
     private static final byte[] START = "chunk:".getBytes(StandardCharsets.ISO_8859_1);
     private static final String FLETCHER = ",fletcher:";
-    private static final String KEY = ",seal:";
+    private static final String KEY = ",csum:";
     private static final int CHECKSUM_LENGTH = KEY.length() + 8;
 
     private ChunkChecksum() {}

@@ -1,7 +1,7 @@
 package io.aitta.storage.journal;
 
 import io.aitta.proto.record.v1.DurableState;
-import io.aitta.proto.record.v1.HistoryPiece;
+import io.aitta.proto.record.v1.HistoryChunk;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Entry;
 import io.aitta.raft.LogIndex;
@@ -13,7 +13,7 @@ import java.util.TreeMap;
 
 /**
  * The entries that a binlog retains for watches and incremental backups, as a sparse index of its rows. It costs memory
- * for each piece of {@link #PIECE_BYTES}, not for each entry, so it can reach much further back than the Raft log.
+ * for each chunk of {@link #CHUNK_BYTES}, not for each entry, so it can reach much further back than the Raft log.
  *
  * <p>It follows the log, including the uncommitted end. A snapshot transfer brings the history of its source, which is
  * written to the binlog first and replaces this replica's own when the snapshot is installed. Raft never reads any of
@@ -22,53 +22,53 @@ import java.util.TreeMap;
  * <p>Changed only by events, on the replica's thread. Any thread may read it.
  */
 public final class History {
-    /** The size of a piece, which is read and removed as a whole. A larger entry is a piece of its own. */
-    public static final int PIECE_BYTES = 256 << 10;
+    /** The size of a chunk, which is read and removed as a whole. A larger entry is a chunk of its own. */
+    public static final int CHUNK_BYTES = 256 << 10;
 
-    /** A checkpoint lists all pieces, and must fit into one row. This is enough for 2 GiB. */
-    private static final int MAX_PIECES = 10_000;
+    /** A checkpoint lists all chunks, and must fit into one row. This is enough for 2 GiB. */
+    private static final int MAX_CHUNKS = 10_000;
 
-    /** Consecutive pieces, by their first index. */
-    private final TreeMap<Long, HistoryPiece> pieces = new TreeMap<>();
+    /** Consecutive chunks, by their first index. */
+    private final TreeMap<Long, HistoryChunk> chunks = new TreeMap<>();
 
-    /** The pieces that came with a snapshot which is not installed yet. */
-    private final TreeMap<Long, HistoryPiece> fetched = new TreeMap<>();
+    /** The chunks that came with a snapshot which is not installed yet. */
+    private final TreeMap<Long, HistoryChunk> fetched = new TreeMap<>();
 
     /** The index after which all entries are retained; {@link Long#MAX_VALUE} if there are none. */
     public synchronized long keptAfter() {
-        return pieces.isEmpty() ? Long.MAX_VALUE : pieces.firstKey() - 1;
+        return chunks.isEmpty() ? Long.MAX_VALUE : chunks.firstKey() - 1;
     }
 
     /**
-     * The part of a piece that has the oldest retained entries after {@code after}, up to the entry {@code lastIndex}.
+     * The part of a chunk that has the oldest retained entries after {@code after}, up to the entry {@code lastIndex}.
      *
      * @return empty if there are none, or if the history does not have that entry with {@code lastTerm}
      */
-    public synchronized Optional<HistoryPiece> pieceAfter(long after, long lastIndex, long lastTerm) {
-        if (after >= lastIndex || !has(pieces, lastIndex, lastTerm)) {
+    public synchronized Optional<HistoryChunk> chunkAfter(long after, long lastIndex, long lastTerm) {
+        if (after >= lastIndex || !has(chunks, lastIndex, lastTerm)) {
             return Optional.empty();
         }
-        long first = Math.max(after + 1, pieces.firstKey());
-        var piece = pieces.floorEntry(first).getValue();
-        return Optional.of(piece.toBuilder()
+        long first = Math.max(after + 1, chunks.firstKey());
+        var chunk = chunks.floorEntry(first).getValue();
+        return Optional.of(chunk.toBuilder()
                 .setFirstIndex(first)
-                .setLastIndex(Math.min(piece.getLastIndex(), lastIndex))
+                .setLastIndex(Math.min(chunk.getLastIndex(), lastIndex))
                 .build());
     }
 
     /**
-     * The entries of a piece, from its rows.
+     * The entries of a chunk, from its rows.
      *
      * @return empty if its first row was purged
      * @throws JournalFormatException if a row is corrupt
      */
-    public static List<Entry> entriesOf(HistoryPiece piece, List<EventRow> rows) {
+    public static List<Entry> entriesOf(HistoryChunk chunk, List<EventRow> rows) {
         var found = new ArrayList<Entry>();
         for (var row : rows) {
             if (BinlogCodec.decodeEvent(row.payload()) instanceof BinlogEvent.WithEntries event) {
                 for (var entry : event.entries()) {
                     long index = entry.index().value();
-                    if (index == piece.getFirstIndex() + found.size() && index <= piece.getLastIndex()) {
+                    if (index == chunk.getFirstIndex() + found.size() && index <= chunk.getLastIndex()) {
                         found.add(entry);
                     }
                 }
@@ -78,27 +78,27 @@ public final class History {
     }
 
     /**
-     * Decides which pieces to remove: the oldest ones, as long as {@code keepBytes} remain or they are older than
-     * {@code keepAge}. A piece's age counts from the first such event after its last entry.
+     * Decides which chunks to remove: the oldest ones, as long as {@code keepBytes} remain or they are older than
+     * {@code keepAge}. A chunk's age counts from the first such event after its last entry.
      *
      * @param limit no entry after this one is removed
      * @return empty if nothing would change
      */
     public synchronized Optional<BinlogEvent.HistoryTrimmed> trim(
             LogIndex limit, long keepBytes, Duration keepAge, long nowMillis) {
-        long bytes = pieces.values().stream().mapToLong(HistoryPiece::getBytes).sum();
-        int count = pieces.size();
+        long bytes = chunks.values().stream().mapToLong(HistoryChunk::getBytes).sum();
+        int count = chunks.size();
         long to = 0;
-        for (var piece : pieces.values()) {
-            bytes -= piece.getBytes();
-            boolean isOld = piece.hasSeenMillis() && nowMillis - piece.getSeenMillis() > keepAge.toMillis();
-            if (piece.getLastIndex() > limit.value() || !isOld && bytes < keepBytes && count <= MAX_PIECES) {
+        for (var chunk : chunks.values()) {
+            bytes -= chunk.getBytes();
+            boolean isOld = chunk.hasSeenMillis() && nowMillis - chunk.getSeenMillis() > keepAge.toMillis();
+            if (chunk.getLastIndex() > limit.value() || !isOld && bytes < keepBytes && count <= MAX_CHUNKS) {
                 break;
             }
-            to = piece.getLastIndex();
+            to = chunk.getLastIndex();
             count--;
         }
-        boolean hasGrown = !pieces.isEmpty() && !pieces.lastEntry().getValue().hasSeenMillis();
+        boolean hasGrown = !chunks.isEmpty() && !chunks.lastEntry().getValue().hasSeenMillis();
         return to > 0 || hasGrown
                 ? Optional.of(new BinlogEvent.HistoryTrimmed(new LogIndex(to), nowMillis))
                 : Optional.empty();
@@ -107,7 +107,7 @@ public final class History {
     /** @param isTrusted false if the disk was restored to an earlier state, so that a snapshot replaces all entries */
     synchronized void evolve(BinlogEvent event, long row, boolean isTrusted) {
         if (event instanceof BinlogEvent.Appended appended) {
-            add(pieces, appended.entries(), row);
+            add(chunks, appended.entries(), row);
             // A replica that gets entries needs no snapshot, and an aborted transfer must not hold rows for ever.
             fetched.clear();
         } else if (event instanceof BinlogEvent.HistoryFetched part) {
@@ -118,96 +118,96 @@ public final class History {
         } else if (event instanceof BinlogEvent.SnapshotInstalled installed) {
             install(installed.index().value(), installed.term().value(), isTrusted);
         } else if (event instanceof BinlogEvent.HistoryTrimmed trimmed) {
-            pieces.headMap(trimmed.to().value(), true).clear();
-            pieces.replaceAll((first, piece) -> piece.hasSeenMillis()
-                    ? piece
-                    : piece.toBuilder().setSeenMillis(trimmed.nowMillis()).build());
+            chunks.headMap(trimmed.to().value(), true).clear();
+            chunks.replaceAll((first, chunk) -> chunk.hasSeenMillis()
+                    ? chunk
+                    : chunk.toBuilder().setSeenMillis(trimmed.nowMillis()).build());
         }
     }
 
     private void install(long index, long term, boolean isTrusted) {
-        if (!isTrusted || !has(pieces, index, term)) {
-            pieces.clear();
+        if (!isTrusted || !has(chunks, index, term)) {
+            chunks.clear();
             if (has(fetched, index, term)) {
-                pieces.putAll(fetched);
+                chunks.putAll(fetched);
             }
         }
         fetched.clear();
     }
 
     /** Adds entries, which replace all from the first one on. */
-    private void add(TreeMap<Long, HistoryPiece> to, List<Entry> entries, long row) {
+    private void add(TreeMap<Long, HistoryChunk> to, List<Entry> entries, long row) {
         long first = entries.get(0).index().value();
-        // The rows of a piece contain no other entries in between, so a read finds neither stale nor many of them.
-        boolean continues = endsAt(to, first - 1) && lastRow(to) == Math.max(lastRow(pieces), lastRow(fetched));
-        var piece = continues ? to.lastEntry().getValue().toBuilder() : null;
+        // The rows of a chunk contain no other entries in between, so a read finds neither stale nor many of them.
+        boolean continues = endsAt(to, first - 1) && lastRow(to) == Math.max(lastRow(chunks), lastRow(fetched));
+        var chunk = continues ? to.lastEntry().getValue().toBuilder() : null;
         if (!continues) {
             truncate(to, first);
         }
         for (var entry : entries) {
             long index = entry.index().value();
             long term = entry.term().value();
-            if (piece == null || piece.getTerm() != term || piece.getBytes() + entry.size() > PIECE_BYTES) {
-                piece = HistoryPiece.newBuilder()
+            if (chunk == null || chunk.getTerm() != term || chunk.getBytes() + entry.size() > CHUNK_BYTES) {
+                chunk = HistoryChunk.newBuilder()
                         .setFirstIndex(index)
                         .setTerm(term)
                         .setFirstRow(row);
             }
-            piece.setLastIndex(index)
+            chunk.setLastIndex(index)
                     .setLastRow(row)
-                    .setBytes(piece.getBytes() + entry.size())
+                    .setBytes(chunk.getBytes() + entry.size())
                     .clearSeenMillis();
-            to.put(piece.getFirstIndex(), piece.build());
+            to.put(chunk.getFirstIndex(), chunk.build());
         }
     }
 
     /** Removes the entries from {@code first} on, or all if there would be a gap before it. */
-    private static void truncate(TreeMap<Long, HistoryPiece> pieces, long first) {
-        pieces.tailMap(first, true).clear();
-        var last = pieces.lastEntry();
+    private static void truncate(TreeMap<Long, HistoryChunk> chunks, long first) {
+        chunks.tailMap(first, true).clear();
+        var last = chunks.lastEntry();
         if (last != null && last.getValue().getLastIndex() >= first - 1) {
-            pieces.put(
+            chunks.put(
                     last.getKey(),
                     last.getValue().toBuilder().setLastIndex(first - 1).build());
         } else {
-            pieces.clear();
+            chunks.clear();
         }
     }
 
-    private static boolean has(TreeMap<Long, HistoryPiece> pieces, long index, long term) {
-        var piece = pieces.floorEntry(index);
-        return piece != null
-                && piece.getValue().getLastIndex() >= index
-                && piece.getValue().getTerm() == term;
+    private static boolean has(TreeMap<Long, HistoryChunk> chunks, long index, long term) {
+        var chunk = chunks.floorEntry(index);
+        return chunk != null
+                && chunk.getValue().getLastIndex() >= index
+                && chunk.getValue().getTerm() == term;
     }
 
-    private static boolean endsAt(TreeMap<Long, HistoryPiece> pieces, long index) {
-        return !pieces.isEmpty() && pieces.lastEntry().getValue().getLastIndex() == index;
+    private static boolean endsAt(TreeMap<Long, HistoryChunk> chunks, long index) {
+        return !chunks.isEmpty() && chunks.lastEntry().getValue().getLastIndex() == index;
     }
 
-    private static long lastRow(TreeMap<Long, HistoryPiece> pieces) {
-        return pieces.isEmpty() ? 0 : pieces.lastEntry().getValue().getLastRow();
+    private static long lastRow(TreeMap<Long, HistoryChunk> chunks) {
+        return chunks.isEmpty() ? 0 : chunks.lastEntry().getValue().getLastRow();
     }
 
     /** The first row that must not be purged; {@link Long#MAX_VALUE} if there is none. */
     synchronized long firstRow() {
-        return Math.min(firstRow(pieces), firstRow(fetched));
+        return Math.min(firstRow(chunks), firstRow(fetched));
     }
 
-    private static long firstRow(TreeMap<Long, HistoryPiece> pieces) {
-        return pieces.isEmpty()
+    private static long firstRow(TreeMap<Long, HistoryChunk> chunks) {
+        return chunks.isEmpty()
                 ? Long.MAX_VALUE
-                : pieces.firstEntry().getValue().getFirstRow();
+                : chunks.firstEntry().getValue().getFirstRow();
     }
 
     synchronized void save(DurableState.Builder checkpoint) {
-        checkpoint.addAllHistory(pieces.values()).addAllFetchedHistory(fetched.values());
+        checkpoint.addAllHistory(chunks.values()).addAllFetchedHistory(fetched.values());
     }
 
     static History restored(DurableState checkpoint) {
         var history = new History();
-        checkpoint.getHistoryList().forEach(piece -> history.pieces.put(piece.getFirstIndex(), piece));
-        checkpoint.getFetchedHistoryList().forEach(piece -> history.fetched.put(piece.getFirstIndex(), piece));
+        checkpoint.getHistoryList().forEach(chunk -> history.chunks.put(chunk.getFirstIndex(), chunk));
+        checkpoint.getFetchedHistoryList().forEach(chunk -> history.fetched.put(chunk.getFirstIndex(), chunk));
         return history;
     }
 }

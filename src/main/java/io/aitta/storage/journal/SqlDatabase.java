@@ -20,7 +20,7 @@ interface SqlDatabase {
     default void sync(Connection connection) throws SQLException {}
 
     /**
-     * Does a small piece of maintenance that limits the database's size.
+     * Does a small step of maintenance that limits the database's size.
      *
      * @return whether there is more to do
      */

@@ -30,7 +30,7 @@ import slick.util.AsyncExecutor$;
 
 /**
  * Binlogs in H2 or PostgreSQL. Pekko Persistence JDBC writes and replays them, through a Slick database on this data
- * source. This class adds a thread that deletes old rows in pieces, limits the database's size, and opens it again
+ * source. This class adds a thread that deletes old rows in chunks, limits the database's size, and opens it again
  * after a failure. Thread-safe.
  */
 final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
@@ -213,14 +213,14 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     }
 
     /**
-     * Deletes one piece, and then lets writes have their turn. But if a binlog is purged again before its last purge
+     * Deletes one chunk, and then lets writes have their turn. But if a binlog is purged again before its last purge
      * is done, writes wait, so that purging keeps up with them.
      */
     private void removeSome() {
         var taken = new ArrayList<Removal>();
         try (var connection = source.borrow()) {
             do {
-                if (removePiece(connection, removals.element())) {
+                if (removeChunk(connection, removals.element())) {
                     taken.add(takeRemoval());
                 }
             } while (!removals.isEmpty()
@@ -248,7 +248,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     }
 
     /** @return whether the removal is complete */
-    private static boolean removePiece(Connection connection, Removal removal) throws SQLException {
+    private static boolean removeChunk(Connection connection, Removal removal) throws SQLException {
         String id = removal.persistenceId();
         // The plugin takes the next sequence number from the newest row.
         long last = SqlTables.highest(connection, id) - (removal.isDrop() ? 0 : 1);

@@ -13,7 +13,7 @@ import java.util.Optional;
 
 /**
  * The SQL for what Pekko Persistence JDBC does not do with its tables: creating them, reading by size, and deleting in
- * pieces. Names are quoted, because the plugin's are in lower case in H2 too.
+ * chunks. Names are quoted, because the plugin's are in lower case in H2 too.
  */
 final class SqlTables {
     /** The version of the tables and rows that this code reads and writes. */

@@ -144,7 +144,7 @@ public final class DiskMonitor implements AutoCloseable {
             listener.accept(space);
         } catch (RuntimeException | Error e) {
             // For example, the system may not allow any more threads. Nobody would start this thread again.
-            LOG.error("The state of the disks could not be passed on; trying again after the next check", e);
+            LOG.error("The state of the disks could not be published; trying again after the next check", e);
         }
     }
 

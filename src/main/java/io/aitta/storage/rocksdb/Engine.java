@@ -239,7 +239,7 @@ final class Engine {
         return rows;
     }
 
-    /** Looks at a row, and tells whether to go on. */
+    /** Looks at a row, and tells whether to continue. */
     @FunctionalInterface
     interface Visitor {
         boolean visit(RocksIterator row) throws RocksDBException;

@@ -56,7 +56,7 @@ public interface ReplicaStore {
     List<GetOutcome> get(List<GetOperation> gets, long nowMillis);
 
     /**
-     * A point-in-time view of the replica. It can be read in pieces while further entries are applied. Must be closed.
+     * A point-in-time view of the replica. It can be read in chunks while further entries are applied. Must be closed.
      */
     View view();
 

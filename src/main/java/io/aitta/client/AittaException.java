@@ -46,6 +46,12 @@ public abstract sealed class AittaException extends RuntimeException {
         return reason;
     }
 
+    /** The message, and the reason in parentheses. A reason that this client does not know is in the message already. */
+    public final String messageWithReason() {
+        boolean isKnown = reason != ErrorReason.UNRECOGNIZED && reason != ErrorReason.ERROR_REASON_UNSPECIFIED;
+        return isKnown ? getMessage() + " (" + reason + ")" : getMessage();
+    }
+
     /** The shortest pause before a retry; empty if a retry does not help. */
     public final Optional<Duration> retryAfter() {
         return Optional.ofNullable(retryAfter);

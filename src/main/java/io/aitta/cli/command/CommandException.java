@@ -33,7 +33,7 @@ public final class CommandException extends RuntimeException {
         String kind = failure instanceof AittaException.Unavailable
                 ? "unavailable: "
                 : failure instanceof AittaException.OutcomeUnknown ? "outcome unknown: " : "";
-        return kind + failure.getMessage() + " (" + failure.reason() + ")";
+        return kind + failure.messageWithReason();
     }
 
     public int status() {

@@ -124,8 +124,9 @@ public final class Failures {
 
     /** Converts the error of one key in a call for many keys. */
     public static AittaException of(KeyError error) {
-        String message = error.getMessage().isEmpty() ? error.getReason() : error.getMessage();
         ErrorReason reason = reasonNamed(error.getReason());
+        String unknownReason = reason == ErrorReason.UNRECOGNIZED ? " (" + error.getReason() + ")" : "";
+        String message = error.getMessage().isEmpty() ? error.getReason() : error.getMessage() + unknownReason;
         return switch (error.getKind()) {
             case KIND_REJECTED ->
                 new Rejected(

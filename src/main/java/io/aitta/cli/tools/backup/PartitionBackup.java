@@ -73,7 +73,7 @@ final class PartitionBackup {
                     throw failure;
                 }
                 progress.warn("partition " + partition + " of table '" + table.getName() + "' is read again: "
-                        + failure.getMessage() + " (" + failure.reason() + ")");
+                        + failure.messageWithReason());
             }
             pause(backoff.delay(attempts.retries++));
         }

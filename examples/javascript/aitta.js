@@ -28,13 +28,13 @@ function call(client, method, request) {
   });
 }
 
-/** The error with what programs need to know: `reason` and `facts` of its ErrorInfo, `retryMillis` of its RetryInfo. */
+/** Adds `reason` and `metadata` from the error's ErrorInfo, and `retryMillis` from its RetryInfo. */
 function explained(error) {
   const [bytes] = error.metadata?.get('grpc-status-details-bin') ?? [];
   for (const { type_url, value } of bytes ? rpc.Status.deserialize(bytes).details : []) {
     if (type_url.endsWith('/google.rpc.ErrorInfo')) {
       const { reason, metadata } = rpc.ErrorInfo.deserialize(value);
-      Object.assign(error, { reason, facts: metadata });
+      Object.assign(error, { reason, metadata });
     } else if (type_url.endsWith('/google.rpc.RetryInfo')) {
       const { seconds, nanos } = rpc.RetryInfo.deserialize(value).retry_delay;
       error.retryMillis = seconds * 1000 + nanos / 1e6;
@@ -58,7 +58,7 @@ export function slotOf(bytes) {
   return crc % 16384;
 }
 
-/** Of the hash tag if the key has one: "user:{42}:name" goes where "42" goes. */
+/** Hashes only the hash tag if the key has one: "user:{42}:name" goes where "42" goes. */
 export function partitionOf(key, partitions) {
   const open = key.indexOf('{');
   const close = open < 0 ? -1 : key.indexOf('}', open + 1);
@@ -72,7 +72,7 @@ export class Table {
   #session;
   #sequence = 0;
 
-  /** Asks any node for the table, makes it if it is not there, and connects to all nodes. */
+  /** Looks up the table on any node, creates it if it is missing, and connects to all nodes. */
   static async open(endpoint, name, options) {
     const admin = new aitta.Admin(endpoint, grpc.credentials.createInsecure());
     const kv = new aitta.Kv(endpoint, grpc.credentials.createInsecure());
@@ -108,7 +108,7 @@ export class Table {
     return this.primaries.get(partitionOf(key, this.partitions));
   }
 
-  /** The client of the primary's node; for further tries that of any other, which passes requests on. */
+  /** Returns the client for the primary's node. Retries go to other nodes, which forward the request. */
   client(key, tries = 1) {
     const first = Math.max(0, this.nodes.indexOf(this.primaryOf(key)));
     return this.clients[(first + tries - 1) % this.clients.length];
@@ -128,7 +128,7 @@ export class Table {
   }
 
   /**
-   * A write that is tried again, with the same number, so that it is applied once whatever became of the first try.
+   * Retries a write with the same sequence number, so that it is applied once even if the first attempt succeeded.
    * There is one write in flight at a time, so all before this one have completed or been abandoned.
    */
   async write(key, method, request) {
@@ -138,7 +138,7 @@ export class Table {
       try {
         return await this.#call(this.client(key, tries), method, request, session);
       } catch (error) {
-        // Without a reason it was not a node that responded: the connection broke, or there was no response in time.
+        // An error without a reason did not come from a node: the connection broke, or the call timed out.
         const unknown = !error.reason || error.reason === 'OUTCOME_UNKNOWN';
         if (tries === TRIES || !(error.retryMillis || unknown)) throw error;
         await sleep((error.retryMillis ?? 100) * tries * (0.5 + Math.random()));

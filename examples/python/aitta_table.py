@@ -18,17 +18,17 @@ TRIES = 5
 
 
 def error_details(error):
-    """The reason of an error, its facts, and after how many seconds a later try is sensible (None: it is not)."""
-    reason, facts, retry_seconds = None, {}, None
+    """Returns an error's reason, its metadata, and the retry delay in seconds (None: do not retry)."""
+    reason, metadata, retry_seconds = None, {}, None
     for name, value in error.trailing_metadata() or ():
         if name == "grpc-status-details-bin":
             for detail in status_pb2.Status.FromString(value).details:
                 info, retry = error_details_pb2.ErrorInfo(), error_details_pb2.RetryInfo()
                 if detail.Unpack(info):
-                    reason, facts = info.reason, dict(info.metadata)
+                    reason, metadata = info.reason, dict(info.metadata)
                 elif detail.Unpack(retry):
                     retry_seconds = retry.retry_delay.ToTimedelta().total_seconds()
-    return reason, facts, retry_seconds
+    return reason, metadata, retry_seconds
 
 
 def slot_of(data):

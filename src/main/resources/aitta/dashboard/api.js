@@ -5,7 +5,7 @@ const TIMEOUT_MILLIS = 5000;
 /** For errors that a quick retry will not fix; each rejection is also a line in the node's audit log. */
 const LASTING = new Set(['missing', 'denied', 'forbidden']);
 const LASTING_MILLIS = 30_000;
-/** A feed takes at most this part of the time: a large topology is polled less often. */
+/** A feed spends at most 1/SHARE of its time in requests, so a large topology is polled less often. */
 const SHARE = 5;
 
 let token = remembered();
@@ -20,7 +20,7 @@ function remembered() {
 
 export const hasToken = () => token !== '';
 
-/** Whether a response says that the present token, or none, is not enough; not one that was given to another. */
+/** Whether a failure rejects the current token (or its absence), as opposed to an earlier token. */
 export const denies = (failure) => failure?.kind === 'denied' && failure.token === token;
 
 export function useToken(value) {
@@ -91,7 +91,7 @@ function kindOf(status, json) {
   if (status === 403) {
     return 'forbidden';
   }
-  // A route that is there says what else was not found.
+  // A 404 from an existing route has a reason that names the missing resource.
   const unknown = status === 404 && (!json?.reason || json.reason === 'PATH_UNKNOWN');
   return unknown || status === 405 || status === 501 ? 'missing' : 'rejected';
 }
@@ -109,7 +109,7 @@ export class Feed {
     this.again = false;
   }
 
-  /** Now, or when the request in flight has completed. */
+  /** Polls now, or as soon as the request in flight completes. */
   async refresh() {
     if (this.running) {
       this.again = true;

@@ -7,10 +7,10 @@ const MARGIN = { top: 8, right: 10, bottom: 22, left: 52 };
 const LONGEST_MILLIS = 5 * 60_000;
 const SHORTEST_MILLIS = 60_000;
 const MAX_SAMPLES = 700;
-/** Between samples further apart than this the line is broken: nobody knows what was in between. */
+/** Samples further apart than this are drawn with a gap between them. */
 const GAP_MILLIS = 12_000;
 
-/** What was seen, at most as much as a chart shows. */
+/** The recent samples, bounded by the chart's time window. */
 export class Samples {
   constructor() {
     this.list = [];
@@ -89,7 +89,7 @@ export class LineChart {
     return value === null || value === undefined ? '–' : this.format(value);
   }
 
-  /** What the legend says: of the selected time, else of the last one. */
+  /** The legend shows the selected sample, or else the latest one. */
   #read() {
     const list = this.samples.list;
     if (this.chosen && !list.includes(this.chosen)) {
@@ -188,7 +188,7 @@ export class LineChart {
   }
 }
 
-/** So that there are three to five lines, at 1, 2 or 5 times a power of ten. */
+/** Picks a step of 1, 2 or 5 times a power of ten that gives three to five grid lines. */
 function niceStep(highest) {
   if (highest <= 0) {
     return 1;

@@ -1,5 +1,5 @@
-// Making and changing elements. Whatever comes from the cluster becomes a text node or an attribute's value, never markup:
-// keys and messages may hold anything.
+// DOM helpers. Keys and messages are untrusted, so data from the cluster becomes a text node or an attribute value,
+// never markup.
 
 const SVG = 'http://www.w3.org/2000/svg';
 
@@ -25,7 +25,7 @@ function fill(element, attributes, children) {
   return element;
 }
 
-/** Sets an attribute if it differs; null and false: it is taken away. */
+/** Sets an attribute if it differs; null and false remove it. */
 export function attribute(element, key, value) {
   if (value === null || value === undefined || value === false) {
     element.removeAttribute(key);
@@ -37,7 +37,7 @@ export function attribute(element, key, value) {
   }
 }
 
-/** Sets the text if it differs: what does not change is not read out again, and stays selected. */
+/** Sets the text only if it differs, so that screen readers do not repeat it and the selection is kept. */
 export function text(element, value) {
   const wanted = String(value);
   if (element.textContent !== wanted) {
@@ -50,8 +50,8 @@ export const byId = (id) => document.getElementById(id);
 const rows = new WeakMap();
 
 /**
- * Makes the children of an element follow a list: one for each item, known by its key, made once and updated afterwards. So
- * focus, selection and position survive a refresh.
+ * Reconciles an element's children with a list, by key. Children are updated in place, so focus, selection and scroll
+ * position survive a refresh.
  */
 export function follow(parent, items, keyOf, make, update) {
   const before = rows.get(parent) ?? new Map();
@@ -123,7 +123,7 @@ function put(place, content) {
   }
 }
 
-/** What a panel says when it has nothing, or nothing new, to show; null: all is well. */
+/** Shows why a panel is empty or stale; null clears the message. */
 export function notice(name, kind, message) {
   for (const place of document.querySelectorAll(`[data-for="${name}"]`)) {
     place.hidden = !message;

@@ -76,12 +76,12 @@ export function words(name) {
 
 // ---- keys and values ---------------------------------------------------------------------------------------------------
 
-// Control characters, and what makes text look like another text: direction, zero width, line and paragraph separators.
+// Control characters, and those that allow spoofing: bidirectional marks, zero-width characters and separators.
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Co}\p{Cn}\p{Cs}\u2028\u2029\u00a0]/gu;
 
 /**
- * Keys and values as the API writes them (a backslash is `\\`, bytes that are no text are `\xHH`), with what cannot be seen
- * written out too: so all that is shown is what is there.
+ * Escapes invisible characters in a key or value. The API has already escaped backslashes (`\\`) and binary data
+ * (`\xHH`).
  */
 export function visible(notation) {
   return notation.replace(UNSEEN, (character) => {

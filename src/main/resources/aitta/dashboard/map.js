@@ -1,4 +1,4 @@
-// The map: a card for each node, in it a cell for each replica, and beside it the details of what is pointed at.
+// The cluster map: a card for each node, a cell for each replica, and a details panel for the hovered item.
 
 import { attribute, el, follow, text } from './dom.js';
 import { bytes, count, plural, rate, span, words } from './format.js';
@@ -6,7 +6,7 @@ import { flagOf, isLive, nameOf } from './model.js';
 
 /** More cells than this help nobody, and slow the page down. */
 const MAX_CELLS = 6000;
-/** From so many of one table on one node on, cells are small and have no numbers. */
+/** The number of replicas per table and node from which cells are drawn small and unlabeled. */
 const MANY = 120;
 
 export class ClusterMap {
@@ -96,7 +96,7 @@ export class ClusterMap {
     }
   }
 
-  /** Whoever walks on from a node or replica to its details finds them still there. */
+  /** Keeps the details open when focus moves into them from a node or replica. */
   #leave(event) {
     if (!this.inspector.contains(event.relatedTarget)) {
       this.#point(null);
@@ -246,7 +246,7 @@ function newCell({ partition }) {
   return el('button', { class: 'cell', type: 'button', tabindex: -1, 'data-subject': subject }, String(partition.partition));
 }
 
-/** The stop in the next row above or below that is nearest. */
+/** The nearest focusable element in the row above or below. */
 function nearest(stops, from, direction) {
   const here = from.getBoundingClientRect();
   let best = null;

@@ -9,12 +9,12 @@ const LIVE = new Set(['NODE_STATE_UP', 'NODE_STATE_DRAINING', 'NODE_STATE_JOININ
 
 export const isLive = (node) => LIVE.has(node.state);
 
-/** Those that belong to the cluster: the API lists the last that were removed too, and that is no trouble. */
+/** The current members. The API also lists recently removed nodes, which must not raise a warning. */
 export const membersOf = (nodes) => nodes.filter((node) => node.state !== 'NODE_STATE_REMOVED');
 
 export const nameOf = (partition) => `${partition.table}/${partition.partition}`;
 
-/** Why a replica is to be looked at: `bad`, `busy` or `lag`; empty: it is not. With the words for it. */
+/** Returns a replica's flag (`bad`, `busy`, `lag`, or empty if it is healthy) and a description. */
 export function flagOf(replica, partition, nodes) {
   const node = nodes.get(replica.node);
   const state = replica.state;
@@ -48,7 +48,7 @@ export function flagOf(replica, partition, nodes) {
   return ['', ''];
 }
 
-/** The partition without a primary that serves: nobody is told to be, or its node is gone. */
+/** Whether the partition has no primary, or its primary's node is down. */
 export function lacksPrimary(partition, nodes) {
   if (partition.state && partition.state !== 'PARTITION_STATE_UNSPECIFIED') {
     return partition.state === 'PARTITION_STATE_NO_PRIMARY';
@@ -57,12 +57,12 @@ export function lacksPrimary(partition, nodes) {
   return !primary || !isLive(nodes.get(primary.node) ?? {});
 }
 
-/** Voters on nodes that live. */
+/** The number of voters on live nodes. */
 export function liveVoters(partition, nodes) {
   return partition.replicas.filter((replica) => replica.role !== 'ROLE_LEARNER' && isLive(nodes.get(replica.node) ?? {})).length;
 }
 
-/** What somebody should know before anything else: `[{kind: bad | warn, key, text}]`, the worst first. */
+/** The alerts to show: `[{kind: bad | warn, key, text}]`, most severe first. */
 export function attention(nodes, partitions, topology, since, minorityWarning) {
   if (minorityWarning) {
     // This node may be cut off, and then everything else that it could report is wrong.

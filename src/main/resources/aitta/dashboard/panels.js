@@ -12,7 +12,7 @@ const stateChip = (state) => el('span', { class: 'state', 'data-state': state },
 
 // ---- nodes -------------------------------------------------------------------------------------------------------------
 
-/** A bar of how much of a whole is used, and the words for it. */
+/** A labeled usage bar. */
 function usage(used, whole) {
   const percent = Math.round((100 * used) / whole);
   return el(
@@ -164,7 +164,7 @@ export function slowLogTable() {
   );
 }
 
-/** A bar of the parts of a request's time; what they do not explain is the rest. */
+/** A stacked bar of a request's latency by stage. Unaccounted time is shown as "other". */
 function stages(one) {
   const total = number(one.millis);
   if (!one.stages || total <= 0) {

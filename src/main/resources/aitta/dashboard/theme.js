@@ -1,4 +1,4 @@
-// Which of the two themes: as the system says, or as was chosen here. Loaded before the page is painted.
+// Selects the light or dark theme, from the user's choice or the system preference. Runs before the first paint.
 (() => {
   const KEY = 'aitta-theme';
   const CHOICES = ['auto', 'light', 'dark'];

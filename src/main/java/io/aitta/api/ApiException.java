@@ -109,7 +109,7 @@ public final class ApiException extends RuntimeException {
     }
 
     /**
-     * Returns the error for an operation that the replicas rejected when they applied it. The status is the same as if
+     * Returns the error for an operation that the primary rejected during evaluation. The status is the same as if
      * this node had rejected it.
      */
     public static ApiException rejectedByReplica(RejectedOutcome rejected) {
@@ -248,7 +248,7 @@ public final class ApiException extends RuntimeException {
     }
 
     private KeyError.Kind kind() {
-        // After an unexpected failure nobody knows whether a write was done.
+        // After an unexpected failure, the outcome of a write is unknown.
         if (isOutcomeUnknown() || code == Code.INTERNAL) {
             return KeyError.Kind.KIND_OUTCOME_UNKNOWN;
         }

@@ -86,7 +86,7 @@ final class Cli implements AutoCloseable {
         return status;
     }
 
-    /** Writes out what was printed. Returns the reason if that is not possible. */
+    /** Flushes the output. Returns the reason if that fails. */
     private Optional<String> flush() {
         try {
             io.out().flush();

@@ -215,7 +215,7 @@ public final class AittaClient implements AutoCloseable {
          * Sends a token with every call, as {@code authorization: Bearer}. It is never printed. Encrypt connections
          * too: else the network can read it.
          *
-         * @param token printable ASCII characters without blanks
+         * @param token printable ASCII characters without spaces
          */
         public Builder token(String token) {
             credentials = credentials.withToken(token);

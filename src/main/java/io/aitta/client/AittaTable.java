@@ -179,7 +179,7 @@ public final class AittaTable {
     }
 
     /**
-     * Sets fields of a hash, as clients of Redis make them. If the key is missing, it gets a hash that never expires.
+     * Sets fields of a hash, like Redis's HSET. If the key is missing, a hash without a time to live is created.
      * Rejected with WRONG_TYPE if the key has a value.
      *
      * @param fields values by name, at least one

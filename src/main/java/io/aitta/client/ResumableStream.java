@@ -13,7 +13,7 @@ import java.util.function.Supplier;
 
 /**
  * A server stream that survives the loss of a node. After a pause it is opened again, perhaps with another node,
- * and the new request says where to continue. It ends when it is closed, when its handler stops it, or when the client
+ * and the new request says where to continue. It runs until it is closed, its handler stops it, or the client
  * is closed. Thread-safe.
  */
 final class ResumableStream<Q, R> {
@@ -24,13 +24,13 @@ final class ResumableStream<Q, R> {
         void next(R response);
 
         /**
-         * The stream to a node has ended.
+         * The stream to a node has terminated.
          *
          * @return whether to open another one
          */
         boolean shouldResume(AittaException why);
 
-        /** The stream has ended because the client is closed. */
+        /** The stream has terminated because the client is closed. */
         void closed();
     }
 
@@ -50,7 +50,7 @@ final class ResumableStream<Q, R> {
     private boolean stopped;
 
     /**
-     * @param timer the stream ends when it is shut down
+     * @param timer the stream stops when it is shut down
      * @param request creates the request for each new stream
      * @param place null: any node
      */

@@ -43,7 +43,7 @@ public final class Scan implements Iterator<ScanEntry>, AutoCloseable {
     @Override
     public ScanEntry next() {
         if (!hasNext()) {
-            throw new NoSuchElementException("the scan has ended");
+            throw new NoSuchElementException("the scan is complete");
         }
         return page.next();
     }

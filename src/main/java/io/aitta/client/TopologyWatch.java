@@ -27,7 +27,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     private volatile Topology last;
 
     /**
-     * @param timer the watch ends when it is shut down
+     * @param timer the watch stops when it is shut down
      * @param listener gets every newer topology, including those in which only the state of a node has changed,
      *     on a thread of the transport, one call at a time
      */

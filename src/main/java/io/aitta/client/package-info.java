@@ -25,7 +25,7 @@
  *         .join();
  * }</pre>
  *
- * <p>A write can depend on a condition. This is a lock that expires by itself, and that only its holder gives back:
+ * <p>A write can depend on a condition. This is a lock that expires automatically, and that only its holder can release:
  *
  * <pre>{@code
  * SetOptions lock = SetOptions.DEFAULT.onlyIf(Condition.absent()).expiringAfter(Duration.ofSeconds(30));

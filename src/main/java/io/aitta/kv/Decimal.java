@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
  * Parses and formats the numbers in values.
  *
  * <p>A whole number is an optional '-' and decimal digits, in the range of a signed 64-bit number. Leading zeros are
- * accepted, but never written. A '+', blanks and other characters are not accepted.
+ * accepted, but never written. A '+', spaces and other characters are not accepted.
  *
  * <p>A decimal number may also have a point and an exponent, and is smaller than 10^{@value #MAX_WHOLE_DIGITS}. It is
  * written without an exponent, with at most {@value #FRACTION_DIGITS} digits after the point and no zeros at the end,

@@ -29,7 +29,7 @@ import java.util.TreeSet;
  * few bytes however many outcomes are unacknowledged. A row's slot is reused once all its outcomes are acknowledged,
  * which leaves the store neither tombstones nor garbage to compact.
  *
- * <p>Promise: an operation with a stamp is applied at most once, for ever, although memory is bounded. An operation
+ * <p>Guarantee: a stamped operation is never applied twice, even though memory is bounded. An operation
  * that may have been applied and forgotten is rejected ({@link ErrorReason#SESSION_EXPIRED}). Outcomes are
  * forgotten or rejected as follows:
  * <ul>

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A JVM can run several nodes. A node never exits the JVM, installs no shutdown hook, does not read the application's
  * {@code application.conf}, and logs through SLF4J. Its threads keep the JVM alive until {@link #close()}. If the cluster
- * removes the node, or one of its actors fails, it restarts by itself on the same ports. Thread-safe.
+ * removes the node, or one of its actors fails, it restarts automatically on the same ports. Thread-safe.
  */
 public final class AittaNode implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(AittaNode.class);
@@ -196,7 +196,7 @@ public final class AittaNode implements AutoCloseable {
         node.stop();
     }
 
-    /** Blocks until the node has stopped, and throws the reason if nobody had requested that. */
+    /** Blocks until the node has stopped. Throws the cause if the stop was not requested. */
     void awaitStop() {
         stopped.join().ifPresent(failure -> {
             Throwables.throwIfUnchecked(failure);
@@ -222,7 +222,7 @@ public final class AittaNode implements AutoCloseable {
     }
 
     /**
-     * The settings of a node. By default it forms a cluster of its own, listens on free ports of 127.0.0.1, and keeps its
+     * The settings of a node. By default it bootstraps its own cluster, listens on free ports of 127.0.0.1, and keeps its
      * data in a temporary directory that {@link #close()} deletes. Not thread-safe.
      */
     public static final class Builder {

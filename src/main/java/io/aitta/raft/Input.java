@@ -20,7 +20,7 @@ public sealed interface Input {
 
     record Receive(NodeId from, PeerMessage message) implements Input {}
 
-    /** The time of {@link RaftNode#wakeAtNanos()} has come. Too early or too often does no harm. */
+    /** The timer for {@link RaftNode#wakeAtNanos()} has fired. Early or spurious wake-ups are harmless. */
     record WakeUp() implements Input {}
 
     /** The failure detector's view of a peer. Every peer counts as reachable until it is reported otherwise. */
@@ -44,7 +44,7 @@ public sealed interface Input {
     record ChangeMembership(Change change) implements Input {}
 
     /**
-     * The majority is lost for good: make {@code survivors}, which include this replica, the whole group, and start an
+     * The majority is permanently lost: make {@code survivors}, which include this replica, the whole group, and start an
      * election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if a
      * majority can be reached.
      */

@@ -55,9 +55,9 @@ final class Progress {
 
     long retryAt = RaftNode.NEVER;
     int retries;
-    /** The peer has acknowledged a message that told it that this much is committed. */
+    /** The highest commit index that the peer has acknowledged. */
     LogIndex commitKnown = LogIndex.ZERO;
-    /** The peer knows that this much is committed, if nothing was lost since it was first told. */
+    /** The highest commit index sent to the peer, which knows it unless a message was lost. */
     private LogIndex commitSent = LogIndex.ZERO;
 
     private long commitSentNanos = Long.MAX_VALUE;

@@ -427,7 +427,7 @@ public final class RaftNode {
 
     private void onPreVote(NodeId from, PeerMessage.PreVote preVote, Ready ready, long now) {
         if (primary != null && state.term().isOfEarlierRecoveryEpochThan(preVote.term())) {
-            // The group was recovered by force while nobody could hear us.
+            // A forced recovery took place while this replica was unreachable.
             becomeFollower(Optional.empty());
         }
         if (isKnownPrimary(from)) {

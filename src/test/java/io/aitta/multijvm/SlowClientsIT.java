@@ -166,7 +166,7 @@ class SlowClientsIT {
             call.halfClose();
             call.cancel("not wanted any more", null);
         }
-        Await.until("all calls have ended", Duration.ofSeconds(30), () -> ended.get() == CANCELLED);
+        Await.until("all calls have completed", Duration.ofSeconds(30), () -> ended.get() == CANCELLED);
         serveAndStayBounded("%d calls that were cancelled at once", CANCELLED);
     }
 

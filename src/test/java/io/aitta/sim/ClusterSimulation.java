@@ -43,7 +43,7 @@ import java.util.stream.IntStream;
 final class ClusterSimulation {
     static final int NODES = 5;
     private static final long TROUBLE_NANOS = 25_000 * Plan.MS;
-    private static final long MAX_COPY_NANOS = 1_500 * Plan.MS;
+    private static final long MAX_SNAPSHOT_NANOS = 1_500 * Plan.MS;
     /** The maximum time without progress: until another move begins, or everything is done. */
     private static final long TIMEOUT_NANOS = 60_000 * Plan.MS;
 
@@ -122,7 +122,7 @@ final class ClusterSimulation {
      */
     static ClusterSimulation withoutCrashes(long seed, int partitions, Trace trace) {
         var world = new ClusterSimulation(
-                new SplittableRandom(seed), MAX_COPY_NANOS, 0, ClusterBug.NONE, partitions, trace);
+                new SplittableRandom(seed), MAX_SNAPSHOT_NANOS, 0, ClusterBug.NONE, partitions, trace);
         world.begin();
         return world;
     }

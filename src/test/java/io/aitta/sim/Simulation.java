@@ -255,9 +255,9 @@ final class Simulation {
             return;
         }
         replica.start();
-        boolean founds = initialVoters.contains(replica.id)
+        boolean bootstraps = initialVoters.contains(replica.id)
                 && (!wiped.contains(replica.id) || bug == PlantedBug.FOUND_AGAIN_WITHOUT_DATA);
-        if (founds) {
+        if (bootstraps) {
             int life = replica.incarnation();
             scheduler.after(random.nextLong(20 * Plan.MS), () -> {
                 if (replica.incarnation() == life) {

@@ -198,7 +198,7 @@ public final class HttpServer {
         return "http " + withoutKey(wanted.action());
     }
 
-    /** Keeps keys out of the audit log, also if the path is mistyped and matches no route. */
+    /** Keeps keys out of the audit log, even if the path is mistyped and matches no route. */
     private static String withoutKey(String path) {
         return path.replaceFirst("/keys/.+", "/keys/...");
     }

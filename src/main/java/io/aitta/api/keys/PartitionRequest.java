@@ -22,7 +22,7 @@ import java.util.function.BiFunction;
 
 /**
  * A checked request for one partition. It has what the partition needs, and it converts the partition's response to the
- * API's response. It can be sent by itself or together with others. Immutable.
+ * API's response. It can be sent individually or in a batch. Immutable.
  *
  * @param <R> the response
  */
@@ -38,7 +38,7 @@ public sealed interface PartitionRequest<R extends Message> {
     /** Adds what is known about this request to its context. */
     void describe(RequestContext context);
 
-    /** Sends the request to its partition by itself. The stage fails with {@link ApiException}. */
+    /** Sends the request to its partition without batching. The stage fails with {@link ApiException}. */
     CompletionStage<R> send(PartitionAccess partitions, Call call);
 
     /**

@@ -18,7 +18,7 @@ final class Permissions {
         this.protection = protection;
     }
 
-    /** Whether there are no tokens, so that everyone may do everything. */
+    /** Whether authentication is disabled because no tokens are configured. */
     boolean isOpen() {
         return protection.isOpen();
     }

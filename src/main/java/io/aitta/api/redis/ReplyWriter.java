@@ -79,7 +79,7 @@ final class ReplyWriter {
         line('+', text);
     }
 
-    /** @param text begins with the error's code, such as ERR; line ends in it become blanks */
+    /** @param text begins with the error's code, such as ERR; line breaks are replaced by spaces */
     void error(String text) {
         line('-', text.replace('\r', ' ').replace('\n', ' '));
     }

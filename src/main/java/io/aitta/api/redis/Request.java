@@ -15,7 +15,7 @@ import java.util.Locale;
 
 /** A command as a connection has received it. Methods throw {@link RedisException}. */
 final class Request extends Arguments {
-    /** What a client can do if a reply is too large. */
+    /** The advice in the error for a reply that is too large. */
     static final String FEWER_KEYS = "ask for fewer keys";
 
     static final String FEWER_FIELDS = "use HSCAN, or ask for fewer fields";

@@ -177,7 +177,7 @@ final class RequestReader {
         return found >= ' ' && found <= '~' ? (char) found : '?';
     }
 
-    /** Position of the carriage return that ends the line at {@link #start}; -1: it has not come yet. */
+    /** Position of the carriage return that ends the line at {@link #start}; -1 if not received yet. */
     private int lineEnd(String tooLong) throws ProtocolException {
         for (int i = start; i < end; i++) {
             if (buffer[i] == '\r') {

@@ -84,7 +84,7 @@ final class ServerCommands {
 
     // ---- CONFIG -----------------------------------------------------------------------------------------------------
 
-    /** The settings that clients of Redis ask for. The node's own settings are in its configuration. */
+    /** The settings that Redis clients ask for. The node's own settings are in its configuration. */
     private static Map<String, String> settings(Request request) {
         var settings = new LinkedHashMap<String, String>();
         settings.put("appendfsync", "always");

@@ -16,7 +16,7 @@ final class Step {
     /** Null if the step writes. */
     final GetOperation read;
 
-    /** The command that it belongs to; set when that is begun. */
+    /** The command that this step belongs to; set when the command starts. */
     CommandRun run;
 
     /** Null: it has not been done, or there is an error. */

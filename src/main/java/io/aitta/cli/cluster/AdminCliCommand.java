@@ -67,7 +67,7 @@ abstract class AdminCliCommand extends CliCommand {
      * Returns the migrations.
      *
      * @param table empty: all tables
-     * @param ended whether to include the last ones that have ended
+     * @param ended whether to include recently finished moves
      */
     final ListMigrationsResponse migrations(String table, boolean ended) {
         var request = ListMigrationsRequest.newBuilder().setTable(table).setEnded(ended);

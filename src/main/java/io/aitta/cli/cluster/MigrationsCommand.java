@@ -33,7 +33,7 @@ import picocli.CommandLine.Option;
         })
 @JsonResponse(ListMigrationsResponse.class)
 final class MigrationsCommand extends AdminCliCommand {
-    @Option(names = "--all", description = "Also list moves that have ended, at most the last 100.")
+    @Option(names = "--all", description = "Also list finished moves, at most the last 100.")
     private boolean all;
 
     @Mixin

@@ -88,7 +88,7 @@ final class MoveCommands {
                     .findFirst()
                     .orElseThrow(() -> new CommandException(
                             ExitStatus.OUTCOME_UNKNOWN,
-                            "move " + move.getId() + " has ended, but its result is no longer stored; "
+                            "move " + move.getId() + " has finished, but its result is no longer stored; "
                                     + "'aitta partition describe " + move.getTable() + " " + move.getPartition()
                                     + "' shows the present replicas"));
             if (MovesReport.hasEnded(now)) {
@@ -172,7 +172,7 @@ final class MoveCommands {
                     "Cancels a move: the new replica is deleted and the old one stays.",
                     "This works for all moves. Moves for balancing or a drain start again, unless you pause "
                             + "balancing or undrain the node. The command is rejected with MOVE_NOT_CANCELLABLE if the move "
-                            + "has ended or is almost complete. If there is no such move, the exit code is 1."
+                            + "has finished or is almost complete. If there is no such move, the exit code is 1."
                 },
                 footer = "  aitta migrate cancel 17")
         @JsonResponse(ChangeResponse.class)
@@ -192,8 +192,8 @@ final class MoveCommands {
             name = "add-replica",
             description = {
                 "Adds a replica to a partition.",
-                "The partition keeps this number of replicas until 'aitta table set-replicas'. The copy is "
-                        + "made in the background."
+                "The partition keeps this number of replicas until 'aitta table set-replicas'. The replica is "
+                        + "built in the background."
             },
             footer = {"  aitta add-replica users 3 n4 --wait", "  aitta add-replica users 3 n5 --learner"})
     static final class AddReplicaCommand extends ChangeReplicasCommand {

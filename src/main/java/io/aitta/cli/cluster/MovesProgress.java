@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 
 /**
  * Turns lists of migrations into progress. A terminal gets a table of the running migrations; a log gets a line for
- * each step of a migration. Both get a line when one ends. Not thread-safe.
+ * each step of a migration. Both get a line when one finishes. Not thread-safe.
  */
 final class MovesProgress {
     private static final int MAX_ROWS = 16;
@@ -20,7 +20,7 @@ final class MovesProgress {
     /** The last logged step of each migration. */
     private final Map<Long, String> steps = new HashMap<>();
 
-    /** The migrations that are known to have ended. Null before the first response. */
+    /** The migrations that are known to have finished. Null before the first response. */
     private Set<Long> ended;
 
     MovesProgress(ProgressDisplay display) {
@@ -31,7 +31,7 @@ final class MovesProgress {
      * Shows the current state.
      *
      * @param summary one line, without a newline
-     * @param migrations including those that have ended
+     * @param migrations including those that have finished
      */
     void update(String summary, List<Migration> migrations) {
         String results = lines(newlyEnded(migrations));

@@ -73,7 +73,7 @@ final class MovesReport {
                 + messages(migrations);
     }
 
-    /** Returns the table of migrations that have ended. */
+    /** Returns the table of finished migrations. */
     static String results(List<Migration> migrations) {
         return commonColumns()
                         .column("RESULT", Migration::getPhase)

@@ -72,7 +72,7 @@ final class TableCommand extends CommandGroup {
                 names = "--replicas",
                 paramLabel = "R",
                 description =
-                        "Copies of each partition: 1 to 7, at most the number of nodes up (default: the cluster's).")
+                        "Replicas of each partition: 1 to 7, at most the number of nodes up (default: the cluster's).")
         private Integer replicas;
 
         @Mixin

@@ -7,7 +7,7 @@ import picocli.CommandLine.TypeConversionException;
 
 /** The output formats. */
 enum Output {
-    /** Text for people and for simple pipes. */
+    /** Human-readable text, also suitable for simple pipes. */
     TEXT,
     /** One JSON document in one line, with stable field names. */
     JSON;

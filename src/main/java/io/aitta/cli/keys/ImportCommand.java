@@ -93,7 +93,7 @@ final class ImportCommand extends CliCommand {
         if (Files.exists(ExportFile.sidecarOf(path))) {
             throw CommandException.badInput(
                     Text.quote(ExportFile.sidecarOf(path).toString())
-                            + " says that the export of this file has not ended; end it with 'export --resume', or remove that file");
+                            + " says that the export of this file is incomplete; finish it with 'export --resume', or remove that file");
         }
         return Files.newInputStream(path);
     }

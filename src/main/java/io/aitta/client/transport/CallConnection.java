@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 final class CallConnection {
     /** Just below the shortest regular timeout of an attempt, so that the first timeout is enough. */
     private static final long SILENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
-    /** A handshake gets more time, or a slow one would be started again for ever. */
+    /** A handshake has a longer timeout, or a slow one would be restarted forever. */
     private static final long HANDSHAKE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final ManagedChannel channel;

@@ -34,10 +34,10 @@ public final class Credentials {
         }
     }
 
-    /** @param token printable ASCII characters without blanks; sent with every call */
+    /** @param token printable ASCII characters without spaces; sent with every call */
     public Credentials withToken(String token) {
         if (token.isEmpty() || !token.chars().allMatch(c -> c > ' ' && c < 127)) {
-            throw new IllegalArgumentException("a token consists of printable ASCII characters without blanks");
+            throw new IllegalArgumentException("a token consists of printable ASCII characters without spaces");
         }
         return new Credentials(tls, token);
     }

@@ -28,7 +28,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * reconnect. If no other call is in flight, a call is sent immediately by its own thread. Calls that arrive while the
  * writer is busy are sent together in one message. Nothing is written while the connection is not ready for more.
  *
- * <p>Every call is completed once: by the node's response, by {@link #sweep} at its deadline, or when the session ends.
+ * <p>Every call is completed once: by the node's response, by {@link #sweep} at its deadline, or when the stream closes.
  * Thread-safe.
  */
 final class NodePipeline {
@@ -179,9 +179,9 @@ final class NodePipeline {
     }
 
     /**
-     * How a stream has ended.
+     * Why a stream was closed.
      *
-     * @param why a text for people
+     * @param why a human-readable reason
      * @param callsRead the node has not read calls with a higher id; the maximum if that is not known
      */
     private record Ending(CallError error, String why, long callsRead) {
@@ -195,7 +195,7 @@ final class NodePipeline {
         }
     }
 
-    /** One stream of the session. A new one takes its place when it ends. */
+    /** One stream of the session. It is replaced when it closes. */
     private final class Session extends ClientCall.Listener<PipelineResponse> {
         /** The calls in flight, by id. */
         private final ConcurrentHashMap<Long, PipelinedCall<?, ?>> calls = new ConcurrentHashMap<>();
@@ -209,7 +209,7 @@ final class NodePipeline {
         /** The id of the last call that was sent; 0: none. Only the writer changes it. */
         private volatile long lastId;
 
-        /** Null until the stream has ended. */
+        /** Null until the stream is closed. */
         private volatile Ending ending;
 
         void start() {
@@ -251,7 +251,7 @@ final class NodePipeline {
                 stream.sendMessage(message.build());
             }
             if (ending != null) {
-                // The session may have ended before these calls were added to those in flight.
+                // The session may have closed before these calls were added to those in flight.
                 endAll();
             }
         }

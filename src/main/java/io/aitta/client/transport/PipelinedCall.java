@@ -60,7 +60,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
         completeExceptionally(new Unavailable(ErrorReason.UNREACHABLE, "node " + node + " cannot be reached: " + why));
     }
 
-    /** Fails a call that the node had not read when it ended the session with this error. */
+    /** Fails a call that the node had not read when it closed the session with this error. */
     void notRead(CallError error) {
         boolean isOfAnother = Failures.reasonNamed(error.getReason()) == ErrorReason.MESSAGE_TOO_LARGE
                 && ((Message) request).getSerializedSize() + ENVELOPE_BYTES

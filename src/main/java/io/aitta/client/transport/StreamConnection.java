@@ -62,7 +62,7 @@ final class StreamConnection {
         if (hasTimedOut) {
             return Status.UNAVAILABLE.withDescription("it did not respond to a health check");
         }
-        return status.isOk() ? Status.UNAVAILABLE.withDescription("the stream was ended") : status;
+        return status.isOk() ? Status.UNAVAILABLE.withDescription("the stream was closed") : status;
     }
 
     private void checkIn(long nanos) {
@@ -88,7 +88,7 @@ final class StreamConnection {
         Transport.start(call, Empty.getDefaultInstance(), 1, new ClientCall.Listener<Empty>() {
             @Override
             public void onClose(Status status, Metadata trailers) {
-                // Any other error comes from the node, or has ended the streams too.
+                // Any other error comes from the node, or has closed the streams too.
                 if (status.getCode() == Status.Code.DEADLINE_EXCEEDED && lastReceivedNanos == lastReceived) {
                     hasTimedOut = true;
                     channel.shutdownNow();

@@ -277,7 +277,7 @@ public final class Transport implements AutoCloseable {
     public interface StreamObserver<R> {
         void next(R result);
 
-        /** @param why never null, even if the node ended the stream without an error */
+        /** @param why never null, even if the node closed the stream without an error */
         void ended(AittaException why);
     }
 

@@ -56,7 +56,7 @@ public final class Round {
         try {
             action.run();
         } catch (RuntimeException e) {
-            // The other actions must still run, because their threads would sleep for ever.
+            // The other actions must still run, because their threads would sleep forever.
             LOG.error("An action at the end of a round has failed", e);
         }
     }

@@ -32,7 +32,7 @@ final class Invocation extends Arguments {
         return command.hasCursor() ? command.getCursor() : null;
     }
 
-    /** Whether a part of a reply is complete with so many items, for which so many bytes were read. */
+    /** Whether a part of a reply is full, given its number of items and the bytes read for them. */
     boolean isPartFull(int items, long bytes) {
         return bytes >= SizeLimits.FIELDS_READ || command.getMaxItems() > 0 && items >= command.getMaxItems();
     }

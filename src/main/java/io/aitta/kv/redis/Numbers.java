@@ -10,7 +10,7 @@ import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 
-/** Reads numbers by the rules of Redis. Integers have no blanks, plus signs or leading zeros. */
+/** Reads numbers by the rules of Redis. Integers have no spaces, plus signs or leading zeros. */
 public final class Numbers {
     private static final int MAX_DIGITS = 20;
     private static final Pattern INFINITE = Pattern.compile("(?i)[+-]?inf(inity)?");

@@ -1,7 +1,7 @@
 package io.aitta.node.config;
 
 /**
- * The port for clients of Redis; the section {@code aitta.redis}.
+ * The port for Redis clients; the section {@code aitta.redis}.
  *
  * @param enabled whether the port is open
  * @param port 0: any free port

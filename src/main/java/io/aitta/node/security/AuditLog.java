@@ -62,7 +62,7 @@ public final class AuditLog {
      *
      * @param who {@code -} if the caller is unknown
      * @param reason a stable name, for programs
-     * @param why a sentence, for people
+     * @param why a human-readable reason
      */
     public void rejected(String who, String from, String action, String reason, String why) {
         long now = System.nanoTime() / 1_000_000_000;

@@ -13,7 +13,7 @@ public record PortSecurity(Authorizer access, AuditLog audit, Optional<Tls> tls,
     public static final PortSecurity NONE =
             new PortSecurity(Authorizer.OPEN, new AuditLog(), Optional.empty(), Quotas.none());
 
-    /** Whether there are no tokens, so that everyone may do everything. */
+    /** Whether authentication is disabled because no tokens are configured. */
     public boolean isOpen() {
         return access == Authorizer.OPEN;
     }

@@ -7,7 +7,7 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Balances the sum of all tables after each table was balanced by itself. In each table, a node's share is rounded up
+ * Balances the sum of all tables after each table was balanced separately. In each table, a node's share is rounded up
  * or down. Over many small tables these roundings can add up: a new node might get nothing from a hundred tables with
  * one partition. So replicas move from a node with at least one too many to a node with at least one too few, if their
  * table stays balanced.

@@ -20,7 +20,7 @@ import java.util.function.ToIntFunction;
  *       placement allows this.
  * </ul>
  *
- * <p>Each table is balanced by itself, not all tables together. Otherwise a table that is created after a node has
+ * <p>Each table is balanced separately. Otherwise a table that is created after a node has
  * joined would have all its traffic on that node.
  *
  * <p>Algorithm: first, zones and nodes get integral quotas, by filling them to a common level of replicas per weight.

@@ -37,7 +37,7 @@ final class MoveBacklog {
     private final BiFunction<Topology, Planner.Conditions, Planner.Plan> planner;
     private final Reconciler.Settings settings;
 
-    /** The inputs of the plan. If one changes, a new plan is made. */
+    /** The inputs of the plan. If one changes, the plan is recomputed. */
     private record PlanInputs(
             List<NodeInfo> nodes,
             List<TableInfo> tables,

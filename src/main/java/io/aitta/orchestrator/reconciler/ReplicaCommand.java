@@ -27,13 +27,13 @@ public sealed interface ReplicaCommand {
     record Transfer(PartitionId partition, NodeId primary, Term term, NodeId target) implements ReplicaCommand {}
 
     /**
-     * Throttle writes so much that the learner can catch up. This ends when the node is no longer a learner, when the
+     * Throttle writes so that the learner can catch up. This stops when the node is no longer a learner, when the
      * term ends, or when the command was not repeated for some seconds.
      */
     record SlowDown(PartitionId partition, NodeId primary, Term term, NodeId learner) implements ReplicaCommand {}
 
     /**
-     * Force recovery of the partition, because its majority is lost for good. {@code primary} is one of the survivors.
+     * Force recovery of the partition, because its majority is permanently lost. {@code primary} is one of the survivors.
      * It makes {@code survivors} the whole group, and starts an election. {@code term} is ignored. Data that only the
      * lost replicas had is lost.
      */

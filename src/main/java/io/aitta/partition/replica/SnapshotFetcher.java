@@ -25,7 +25,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * Fetches a snapshot of one replica from another node into a staging area, chunk by chunk. Then it fetches the retained
  * entries up to the snapshot, which the log writes to the binlog. Lost or corrupt chunks are
  * requested again. When it is done, it sends the result to the log and stops. If it does not get a complete snapshot,
- * it removes the copied data. The caller must have called {@link SnapshotLimits#beginFetch}; this actor calls
+ * it removes the staged data. The caller must have called {@link SnapshotLimits#beginFetch}; this actor calls
  * {@code endFetch}.
  */
 final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {

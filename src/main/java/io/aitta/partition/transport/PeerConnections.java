@@ -255,7 +255,7 @@ public final class PeerConnections implements AutoCloseable {
             warn("A connection from " + socket.getRemoteSocketAddress() + " to the replication port is closed: "
                     + e.getMessage());
         } catch (IOException e) {
-            log.debug("A connection from {} has ended: {}", socket.getRemoteSocketAddress(), e.getMessage());
+            log.debug("A connection from {} was closed: {}", socket.getRemoteSocketAddress(), e.getMessage());
         } finally {
             unauthenticated.remove(socket);
         }

@@ -108,7 +108,7 @@ public final class History {
     synchronized void evolve(BinlogEvent event, long row, boolean isTrusted) {
         if (event instanceof BinlogEvent.Appended appended) {
             add(chunks, appended.entries(), row);
-            // A replica that gets entries needs no snapshot, and an aborted transfer must not hold rows for ever.
+            // A replica that gets entries needs no snapshot, and an aborted transfer must not hold rows forever.
             fetched.clear();
         } else if (event instanceof BinlogEvent.HistoryFetched part) {
             if (!endsAt(fetched, part.entries().get(0).index().value() - 1)) {

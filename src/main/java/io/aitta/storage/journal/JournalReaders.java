@@ -56,7 +56,7 @@ final class JournalReaders implements AutoCloseable {
         try {
             future.complete(read.call());
         } catch (Exception | Error e) {
-            // Callers must be told of errors too, because a replica would wait for its binlog for ever.
+            // Callers must be notified of errors too, because a replica would wait for its binlog forever.
             corruption.check("the journal", e);
             future.completeExceptionally(new JournalException("reading from the journal failed: " + e.getMessage(), e));
         }

@@ -50,7 +50,7 @@ final class PostgresDatabase implements SqlDatabase {
         properties.setProperty("user", settings.postgresUser());
         properties.setProperty("password", settings.postgresPassword());
         properties.setProperty("ApplicationName", "aitta");
-        // A server that no longer responds must not block the writer for ever.
+        // A server that no longer responds must not block the writer forever.
         properties.setProperty("connectTimeout", "10");
         properties.setProperty("socketTimeout", "15");
         properties.setProperty("tcpKeepAlive", "true");

@@ -18,9 +18,9 @@ import org.slf4j.LoggerFactory;
  */
 final class SegmentCleaner {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentCleaner.class);
-    /** A segment is rewritten in any case if at most one in so many of its bytes is live. */
+    /** A segment is always rewritten if at most 1/N of its bytes are live. */
     private static final int SPARSE = 16;
-    /** While the disk is nearly full, one in so many bytes of the log may be garbage. */
+    /** While the disk is nearly full, at most 1/N of the log may be garbage. */
     private static final int TIGHT = 8;
 
     private static final long MIN_GARBAGE_BYTES = 64 << 10;

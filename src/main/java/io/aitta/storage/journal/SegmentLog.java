@@ -273,7 +273,7 @@ final class SegmentLog implements BinlogReader {
         bySlot.remove(slotOf(dead.number)).delete();
     }
 
-    /** Records the length of the log, so that any later damage of its end is found. */
+    /** Records the length of the log, so that later corruption of its tail is detected. */
     void markEnd() throws IOException {
         writeManifest(oldest, active);
     }

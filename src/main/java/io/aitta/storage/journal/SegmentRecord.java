@@ -19,7 +19,7 @@ import java.nio.ByteBuffer;
  */
 record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
     private static final int FIXED_BYTES = 1 + 2 * Long.BYTES + Integer.BYTES + 4 * Short.BYTES;
-    /** Leaves room for the strings beside the largest payload, within the length that the index can hold. */
+    /** Leaves space for the strings beside the largest payload, within the length that the index can hold. */
     private static final int MAX_STRING_BYTES = 4096;
 
     /** The ordinal is stored, so new kinds go to the end. */

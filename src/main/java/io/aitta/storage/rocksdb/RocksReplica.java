@@ -284,14 +284,14 @@ final class RocksReplica implements ReplicaStore {
 
         @Override
         public void write(Chunk chunk) {
-            var copied = Rows.rowsIn(chunk);
+            var received = Rows.rowsIn(chunk);
             // Another staging may begin at any time. It must not find rows of this one later.
             withApplyLock("write a part of a snapshot", () -> {
                 requireCurrent();
                 hasRows = true;
                 var prefix = stagedStart();
                 try (var changes = new WriteBatch()) {
-                    for (SnapshotRow row : copied) {
+                    for (SnapshotRow row : received) {
                         changes.put(
                                 RowKeys.join(prefix, row.getKey().toByteArray()),
                                 row.getRow().toByteArray());

@@ -155,7 +155,7 @@ class TransferCommandsTest extends SingleNodeFixture {
         var failed = proxied.run("export", file);
         assertThat(failed.err()).isEqualTo("aitta export: no such cursor (BAD_CURSOR); --resume continues from here\n");
         var early = shell.run("import", file);
-        assertThat(early.err()).contains("says that the export of this file has not ended");
+        assertThat(early.err()).contains("says that the export of this file is incomplete");
         assertThat(early.status()).isEqualTo(2);
         assertThat(shell.run("export", file, "--resume").out()).startsWith("exported 28 rows");
         assertThat(shell.run("export", file, "--resume").err()).contains("is complete; there is nothing to resume");

@@ -85,7 +85,7 @@ class ChangeLogTest {
             return entry;
         }
 
-        /** Writes entries of 100 KB, two for each piece. */
+        /** Writes entries of 100 KB, two for each chunk. */
         void fill(int entries) {
             for (int i = 0; i < entries; i++) {
                 write(set("k" + (applied.getAppliedIndex() + 1), 100_000));

@@ -209,7 +209,7 @@ final class ShellNode {
                 context.watch(watched);
                 return Behaviors.receive(Void.class)
                         .onSignal(Terminated.class, gone -> {
-                            throw world.failed("the front of the replica on " + id + " has ended");
+                            throw world.failed("the front of the replica on " + id + " has stopped");
                         })
                         .build();
             });

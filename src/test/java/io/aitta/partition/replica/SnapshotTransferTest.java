@@ -92,7 +92,7 @@ class SnapshotTransferTest {
     void aSnapshotBringsTheRetainedEntriesForWatchers() {
         var p = PARTITIONS.get(0);
         addLearner(p);
-        n2.await("copied", () -> isInstalled(p));
+        n2.await("the snapshot is installed", () -> isInstalled(p));
 
         var copy = n2.replicas.get(p);
         var keys = new ArrayList<String>();

@@ -51,7 +51,7 @@ class JournalPowerCutTest {
             Journal journal = open();
             verify(journal);
             if (random.nextBoolean()) {
-                PowerCutFilePath.cutAtForce(
+                PowerCutFilePath.cutAtFsync(
                         directory.toString(), 1 + random.nextInt(100), survivors, new Random(random.nextLong()));
             }
             writeForAWhile(journal, random);

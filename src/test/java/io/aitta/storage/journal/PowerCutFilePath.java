@@ -49,10 +49,10 @@ public final class PowerCutFilePath extends FilePathWrapper {
      * Cuts the power of each file below a directory when it is synced for the n-th time from now, instead of syncing
      * it.
      */
-    static void cutAtForce(String directory, int n, double survivors, Random random) {
+    static void cutAtFsync(String directory, int n, double survivors, Random random) {
         for (CachedFile file : FILES.values()) {
             if (file.path.contains(directory)) {
-                file.cutAtForce(n, survivors, random);
+                file.cutAtFsync(n, survivors, random);
             }
         }
     }
@@ -75,7 +75,7 @@ public final class PowerCutFilePath extends FilePathWrapper {
         private final TreeMap<Long, byte[]> cache = new TreeMap<>();
         private long size;
         private boolean dead;
-        private int forcesLeft = Integer.MAX_VALUE;
+        private int fsyncsLeft = Integer.MAX_VALUE;
         private double survivorsThen;
         private Random randomThen;
 
@@ -85,8 +85,8 @@ public final class PowerCutFilePath extends FilePathWrapper {
             this.size = disk.size();
         }
 
-        synchronized void cutAtForce(int n, double survivors, Random random) {
-            forcesLeft = n;
+        synchronized void cutAtFsync(int n, double survivors, Random random) {
+            fsyncsLeft = n;
             survivorsThen = survivors;
             randomThen = random;
         }
@@ -167,7 +167,7 @@ public final class PowerCutFilePath extends FilePathWrapper {
         @Override
         public synchronized void force(boolean metaData) throws IOException {
             alive();
-            if (--forcesLeft == 0) {
+            if (--fsyncsLeft == 0) {
                 cut(survivorsThen, randomThen);
                 alive();
             }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A torn tail is removed. All other damage is reported as corruption, and the files stay as they are. */
+/** A torn tail is removed. Any other invalid data is reported as corruption, and the files stay as they are. */
 class SegmentRecoveryTest {
     private static final int SEGMENT_BYTES = 8192;
     private static final int ROWS = 12;

@@ -52,7 +52,7 @@ import net.jqwik.api.lifecycle.BeforeTry;
 @Tag("slow")
 class ApplyPropertyTest {
     private static final PartitionId STEADY = new PartitionId("t", 1, 0);
-    private static final PartitionId COPIED = new PartitionId("t", 1, 1);
+    private static final PartitionId FROM_SNAPSHOT = new PartitionId("t", 1, 1);
     private static final PartitionId REPLAYED = new PartitionId("t", 1, 2);
 
     /** There are only a few keys, so that many operations affect the same one. */
@@ -89,11 +89,11 @@ class ApplyPropertyTest {
     @Property(tries = 60, shrinking = ShrinkingMode.BOUNDED)
     void everyReplicaComesToTheSameState(
             @ForAll("entries") List<Entry> entries,
-            @ForAll @IntRange(max = 30) int copyAt,
+            @ForAll @IntRange(max = 30) int snapshotAt,
             @ForAll @IntRange(max = 30) int flushAt,
             @ForAll @IntRange(max = 30) int cutAt) {
         var model = new Model();
-        var steady = applyEverywhere(entries, copyAt, flushAt, cutAt, (entry, outcomes) -> assertThat(outcomes)
+        var steady = applyEverywhere(entries, snapshotAt, flushAt, cutAt, (entry, outcomes) -> assertThat(outcomes)
                 .isEqualTo(model.apply(entry)));
         assertThat(readAll(steady, model.now)).isEqualTo(model.readable());
     }
@@ -101,10 +101,10 @@ class ApplyPropertyTest {
     @Property(tries = 100, shrinking = ShrinkingMode.BOUNDED)
     void everyKindOfOperationGivesTheSameStateAndItsChangesLeadThere(
             @ForAll("entriesOfAllKinds") List<Entry> entries,
-            @ForAll @IntRange(max = 30) int copyAt,
+            @ForAll @IntRange(max = 30) int snapshotAt,
             @ForAll @IntRange(max = 30) int flushAt,
             @ForAll @IntRange(max = 30) int cutAt) {
-        var steady = applyEverywhere(entries, copyAt, flushAt, cutAt, (entry, outcomes) -> {});
+        var steady = applyEverywhere(entries, snapshotAt, flushAt, cutAt, (entry, outcomes) -> {});
         long now = steady.applyState().getTimestampMillis();
         var followed = new TreeMap<ByteString, Followed>(ByteString.unsignedLexicographicalComparator());
         assertThat(log).hasSameSizeAs(entries);
@@ -172,17 +172,17 @@ class ApplyPropertyTest {
     }
 
     private ReplicaStore applyEverywhere(
-            List<Entry> entries, int copyAt, int flushAt, int cutAt, BiConsumer<Entry, List<Outcome>> seen) {
+            List<Entry> entries, int snapshotAt, int flushAt, int cutAt, BiConsumer<Entry, List<Outcome>> seen) {
         var steady = store.replica(STEADY);
         var outcomes = new ArrayList<List<Outcome>>();
         for (int i = 0; i < entries.size(); i++) {
-            if (i == copyAt) {
-                Writes.copy(steady, store.replica(COPIED), 50);
+            if (i == snapshotAt) {
+                Writes.transferSnapshot(steady, store.replica(FROM_SNAPSHOT), 50);
             }
             outcomes.add(applyNext(steady, entries));
             seen.accept(entries.get(i), outcomes.get(i));
-            if (i >= copyAt) {
-                assertThat(applyNext(store.replica(COPIED), entries)).isEqualTo(outcomes.get(i));
+            if (i >= snapshotAt) {
+                assertThat(applyNext(store.replica(FROM_SNAPSHOT), entries)).isEqualTo(outcomes.get(i));
             }
             assertThat(applyNext(store.replica(REPLAYED), entries)).isEqualTo(outcomes.get(i));
             if (i == flushAt) {
@@ -191,11 +191,11 @@ class ApplyPropertyTest {
             if (i == cutAt) {
                 cutPower();
                 steady = store.replica(STEADY);
-                replay(entries, i + 1, outcomes, copyAt);
+                replay(entries, i + 1, outcomes, snapshotAt);
             }
         }
-        for (PartitionId other : List.of(COPIED, REPLAYED)) {
-            if (other == REPLAYED || copyAt < entries.size()) {
+        for (PartitionId other : List.of(FROM_SNAPSHOT, REPLAYED)) {
+            if (other == REPLAYED || snapshotAt < entries.size()) {
                 var replica = store.replica(other);
                 assertThat(rows(replica)).isEqualTo(rows(steady));
                 assertThat(replica.applyState().toBuilder().clearGeneration().build())
@@ -213,9 +213,9 @@ class ApplyPropertyTest {
     }
 
     /** Simulates a restart: every replica applies again what its apply state does not cover. */
-    private void replay(List<Entry> entries, int upTo, List<List<Outcome>> outcomes, int copyAt) {
-        for (PartitionId partition : List.of(STEADY, COPIED, REPLAYED)) {
-            if (partition == COPIED && copyAt >= upTo) {
+    private void replay(List<Entry> entries, int upTo, List<List<Outcome>> outcomes, int snapshotAt) {
+        for (PartitionId partition : List.of(STEADY, FROM_SNAPSHOT, REPLAYED)) {
+            if (partition == FROM_SNAPSHOT && snapshotAt >= upTo) {
                 continue;
             }
             var replica = store.replica(partition);

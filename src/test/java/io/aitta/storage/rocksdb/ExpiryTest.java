@@ -58,7 +58,7 @@ class ExpiryTest {
         assertThat(replica.nextExpiryMillis()).hasValue(1020);
         var copy = store.replica(new PartitionId("t", 1, 1));
         assertThat(copy.nextExpiryMillis()).isEmpty();
-        Writes.copy(replica, copy, 100);
+        Writes.transferSnapshot(replica, copy, 100);
         assertThat(copy.nextExpiryMillis()).hasValue(1020);
     }
 
@@ -124,7 +124,7 @@ class ExpiryTest {
         set(1000, "a", 20);
         assertThat(remove(1010, 10)).isEqualTo(outcome(0, 1));
         assertThat(stored()).containsExactly("a");
-        Writes.copy(store.replica(new PartitionId("t", 1, 1)), replica, 100);
+        Writes.transferSnapshot(store.replica(new PartitionId("t", 1, 1)), replica, 100);
         assertThat(replica.nextExpiryMillis()).isEmpty();
         assertThat(remove(1020, 10)).isEqualTo(outcome(0, 0));
     }

@@ -151,7 +151,7 @@ class HashesTest {
         apply(replica, many("h", 200));
         var copy = store.replica(new PartitionId("t", 1, 1));
         apply(copy, set("other", "1"));
-        Writes.copy(replica, copy, 500);
+        Writes.transferSnapshot(replica, copy, 500);
         apply(copy, set("h", "1"));
         assertThat(fields(copy)).isEmpty();
         store.close();

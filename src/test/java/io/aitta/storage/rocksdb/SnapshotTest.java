@@ -2,7 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import static io.aitta.storage.rocksdb.Writes.apply;
 import static io.aitta.storage.rocksdb.Writes.chunks;
-import static io.aitta.storage.rocksdb.Writes.copy;
+import static io.aitta.storage.rocksdb.Writes.transferSnapshot;
 import static io.aitta.storage.rocksdb.Writes.delete;
 import static io.aitta.storage.rocksdb.Writes.open;
 import static io.aitta.storage.rocksdb.Writes.read;
@@ -61,7 +61,7 @@ class SnapshotTest {
 
     @Test
     void aSnapshotHasTheSameRowsApplyStateAndSessions() {
-        copy(from, to, 200);
+        transferSnapshot(from, to, 200);
         assertThat(rows(to)).isEqualTo(rows(from));
         assertThat(to.applyState().toBuilder().clearGeneration().build()).isEqualTo(from.applyState());
         assertThat(read(to, "only here")).isNull();
@@ -229,7 +229,7 @@ class SnapshotTest {
     @Test
     void aSnapshotOfALeavingReplicaIsNotLeavingItself() {
         from.leave();
-        copy(from, to, 1000);
+        transferSnapshot(from, to, 1000);
         assertThat(to.applyState().getAppliedIndex()).isEqualTo(50);
         assertThat(to.applyState().getLeaving()).isFalse();
     }
@@ -243,7 +243,7 @@ class SnapshotTest {
         assertThat(read(to, "key-1")).isEqualTo("stale");
         // The next staging uses the same generation, so leftover rows would appear in its snapshot.
         var empty = store.replica(new PartitionId("t", 1, 2));
-        copy(empty, to, 1000);
+        transferSnapshot(empty, to, 1000);
         assertThat(rows(to)).isEmpty();
     }
 
@@ -267,7 +267,7 @@ class SnapshotTest {
 
     @Test
     void noReaderMissesAKeyWhileSnapshotsAreInstalled() throws InterruptedException {
-        copy(from, to, 1000);
+        transferSnapshot(from, to, 1000);
         var done = new AtomicBoolean();
         var failed = new AtomicReference<Throwable>();
         var reader = new Thread(() -> {
@@ -282,7 +282,7 @@ class SnapshotTest {
         });
         reader.start();
         for (int i = 0; i < 30; i++) {
-            copy(from, to, 1000);
+            transferSnapshot(from, to, 1000);
         }
         done.set(true);
         reader.join(10_000);

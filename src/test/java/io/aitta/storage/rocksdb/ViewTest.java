@@ -71,7 +71,7 @@ class ViewTest {
         try (var view = replica.view()) {
             apply(replica, set("a", "new"), delete("b"), set("c", "3"));
             store.flush();
-            Writes.copy(store.replica(new PartitionId("t", 1, 1)), replica, 1000);
+            Writes.transferSnapshot(store.replica(new PartitionId("t", 1, 1)), replica, 1000);
             store.drop(P);
             var page = view.scan(KeySpan.ALL, null, ALL_KEYS, 10, 1000, false, 1);
             assertThat(keys(page)).containsExactly("a", "b");

@@ -122,7 +122,7 @@ final class Writes {
     }
 
     /** Replaces the content of a replica by a snapshot of another one. */
-    static void copy(ReplicaStore from, ReplicaStore to, int chunkBytes) {
+    static void transferSnapshot(ReplicaStore from, ReplicaStore to, int chunkBytes) {
         try (var snapshot = from.view()) {
             var staging = to.stage();
             chunks(snapshot, chunkBytes).forEach(staging::write);

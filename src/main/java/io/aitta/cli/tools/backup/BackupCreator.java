@@ -160,7 +160,7 @@ public final class BackupCreator {
         return manifest;
     }
 
-    /** Returns the current state of the tables with which the backup was begun. */
+    /** Returns the current state of the tables with which the backup was started. */
     private List<Table> present(Begun begun) {
         var topology = source.topology();
         if (!topology.getClusterId().equals(begun.clusterId())) {

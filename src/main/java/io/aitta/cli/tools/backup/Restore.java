@@ -59,7 +59,7 @@ public final class Restore {
      */
     public record Result(int number, List<Restored> tables, long rows, long bytes, long expired) {}
 
-    /** @param replicas the present number of replicas; below the previous number if the cluster has fewer nodes */
+    /** @param replicas the current number of replicas; below the previous number if the cluster has fewer nodes */
     public record Restored(String table, String as, int partitions, int replicas, int replicasBefore) {}
 
     /** The progress of a restore. Rows are keys. */

@@ -13,7 +13,7 @@ import org.HdrHistogram.Histogram;
  * @param latencies the latencies of successful operations, by kind
  * @param errors the number of errors by operation and reason, such as {@code read NO_QUORUM}
  * @param missing reads of keys that did not exist
- * @param conflicts read-modify-writes that started again, because somebody else had written
+ * @param conflicts read-modify-writes that were retried after a concurrent write
  * @param behind operations that were due at the end but had not begun; 0 without a rate
  * @param timedOut operations still in flight after the last wait
  */

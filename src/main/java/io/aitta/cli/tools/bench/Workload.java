@@ -48,7 +48,7 @@ public enum Workload {
         INSERT,
         /** Reads some entries, beginning at a key. */
         SCAN,
-        /** Reads a key and writes it if nobody else has written it meanwhile. Otherwise it starts again. */
+        /** Read-modify-write with compare-and-set, retried on a conflict. */
         READ_MODIFY_WRITE;
 
         /** The name in reports. */

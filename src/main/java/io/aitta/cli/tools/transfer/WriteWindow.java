@@ -23,7 +23,7 @@ import java.util.function.Supplier;
  */
 public final class WriteWindow<T> {
     private static final long MAX_BYTES = 16L << 20;
-    /** The rejections that a short pause avoids. After others, every write in the window would pause in vain. */
+    /** The rejections that are worth a backoff. For others, it would only delay every write in the window. */
     private static final Set<ErrorReason> TOO_FAST = Set.of(ErrorReason.QUOTA_EXCEEDED, ErrorReason.OVERLOADED);
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(100, 500);

@@ -193,9 +193,9 @@ public final class ApiException extends RuntimeException {
     /** Two errors are equal if clients get the same response. */
     @Override
     public boolean equals(Object other) {
-        return other instanceof ApiException problem
-                && toCallError().equals(problem.toCallError())
-                && field.equals(problem.field);
+        return other instanceof ApiException error
+                && toCallError().equals(error.toCallError())
+                && field.equals(error.field);
     }
 
     @Override

@@ -20,7 +20,7 @@ final class ErrorLog {
                 maxPerSecond, count -> LOG.warn("{} more requests failed, and are not logged individually", count));
     }
 
-    void log(RequestContext context, ApiException problem, Outcome outcome, long nanos) {
+    void log(RequestContext context, ApiException error, Outcome outcome, long nanos) {
         Level level = outcome == Outcome.FAULT ? Level.ERROR : outcome.isFailure() ? Level.WARN : Level.INFO;
         if (!LOG.isEnabledForLevel(level) || !limiter.tryAcquire()) {
             return;
@@ -30,8 +30,8 @@ final class ErrorLog {
                 .addKeyValue("request_id", context.requestId())
                 .addKeyValue("operation", context.operation.name())
                 .addKeyValue("table", context.table())
-                .addKeyValue("code", problem.code().name())
-                .addKeyValue("reason", problem.reason().name())
+                .addKeyValue("code", error.code().name())
+                .addKeyValue("reason", error.reason().name())
                 .addKeyValue("millis", nanos / 1e6);
         if (!trace.isEmpty()) {
             line = line.addKeyValue("trace_id", trace);
@@ -43,9 +43,9 @@ final class ErrorLog {
                 trace.isEmpty() ? "" : " of trace " + trace,
                 context.operation.name(),
                 context.table().isEmpty() ? "" : " of table " + SafeText.shortened(context.table()),
-                problem.code().name(),
-                problem.reason(),
+                error.code().name(),
+                error.reason(),
                 nanos / 1e6,
-                problem.message()));
+                error.message()));
     }
 }

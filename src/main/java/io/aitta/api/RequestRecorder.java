@@ -19,13 +19,13 @@ public final class RequestRecorder {
     private final RequestMetrics metrics;
     private final SlowLog slowLog;
     private final Tracing tracing;
-    private final ErrorLog problems;
+    private final ErrorLog errorLog;
 
     public RequestRecorder(Metrics metrics) {
         this.metrics = metrics.requests();
         this.slowLog = metrics.slowLog();
         this.tracing = metrics.tracing();
-        this.problems = new ErrorLog(metrics.problemsPerSecond());
+        this.errorLog = new ErrorLog(metrics.errorsPerSecond());
     }
 
     /**
@@ -56,12 +56,12 @@ public final class RequestRecorder {
         ended(context, Outcome.OK, "ok", System.nanoTime() - context.begunNanos);
     }
 
-    public void failed(RequestContext context, ApiException problem) {
+    public void failed(RequestContext context, ApiException error) {
         long nanos = System.nanoTime() - context.begunNanos;
-        Outcome outcome = outcome(problem);
-        metrics.responded(problem.reason().name());
-        problems.log(context, problem, outcome, nanos);
-        ended(context, outcome, problem.reason().name(), nanos);
+        Outcome outcome = outcome(error);
+        metrics.responded(error.reason().name());
+        errorLog.log(context, error, outcome, nanos);
+        ended(context, outcome, error.reason().name(), nanos);
     }
 
     /** Counts a stream that has closed. Its duration is not measured, because the client decides it. */
@@ -69,10 +69,10 @@ public final class RequestRecorder {
         context.operation.streamEnded(Outcome.OK);
     }
 
-    public void streamFailed(RequestContext context, ApiException problem) {
-        Outcome outcome = outcome(problem);
-        metrics.responded(problem.reason().name());
-        problems.log(context, problem, outcome, System.nanoTime() - context.begunNanos);
+    public void streamFailed(RequestContext context, ApiException error) {
+        Outcome outcome = outcome(error);
+        metrics.responded(error.reason().name());
+        errorLog.log(context, error, outcome, System.nanoTime() - context.begunNanos);
         context.operation.streamEnded(outcome);
     }
 
@@ -104,10 +104,10 @@ public final class RequestRecorder {
                 context.origin.traceId());
     }
 
-    private static Outcome outcome(ApiException problem) {
-        return switch (problem.code()) {
+    private static Outcome outcome(ApiException error) {
+        return switch (error.code()) {
             // A request that is too large fails at every attempt.
-            case RESOURCE_EXHAUSTED -> problem.retryMillis() > 0 ? Outcome.OVERLOADED : Outcome.REJECTED;
+            case RESOURCE_EXHAUSTED -> error.retryMillis() > 0 ? Outcome.OVERLOADED : Outcome.REJECTED;
             case UNAVAILABLE -> Outcome.UNAVAILABLE;
             case DEADLINE_EXCEEDED -> Outcome.LATE;
             case UNKNOWN -> Outcome.UNKNOWN;

@@ -247,10 +247,10 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
             }
         }
 
-        private void evicted(ApiException problem) {
+        private void evicted(ApiException error) {
             if (state == State.OPEN && isAvailable(toClient)) {
                 state = State.CLOSING;
-                emit(toClient, Http2Frames.goAway(Http2Frames.ENHANCE_YOUR_CALM, problem.message()));
+                emit(toClient, Http2Frames.goAway(Http2Frames.ENHANCE_YOUR_CALM, error.message()));
                 scheduleOnce(State.CLOSING, EVICTION_LINGER);
             } else {
                 abort();

@@ -68,12 +68,12 @@ final class PendingCall extends AtomicReference<PipelineResult> {
     }
 
     void fail(Throwable failure) {
-        var problem = ApiException.of(failure);
+        var error = ApiException.of(failure);
         var reply = PipelineResult.newBuilder()
                 .setId(id)
-                .setError(problem.ofRequest(context.requestId()).toCallError());
+                .setError(error.ofRequest(context.requestId()).toCallError());
         if (compareAndSet(null, reply.build())) {
-            recorder.failed(context, problem);
+            recorder.failed(context, error);
             responded.accept(this);
         }
     }

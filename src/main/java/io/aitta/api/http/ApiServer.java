@@ -149,16 +149,16 @@ final class ApiServer {
             Found found = routeOf(request).orElseThrow(() -> noRoute(request));
             return found.route.isForKey() ? handleKey(found, request) : handleJson(found, request);
         } catch (RuntimeException failure) {
-            return reject(request, problem(failure));
+            return reject(request, toApiException(failure));
         }
     }
 
     /** Responds with an error to a request whose body has not been read, at any path. Never fails. */
-    CompletionStage<Responded> reject(HttpRequest request, ApiException problem) {
+    CompletionStage<Responded> reject(HttpRequest request, ApiException error) {
         routeOf(request)
                 .filter(found -> found.route.isForKey())
-                .ifPresent(found -> recorder.failed(context(found, request), problem));
-        return bodies.discard(request).thenApply(discarded -> failed(Optional.empty(), problem));
+                .ifPresent(found -> recorder.failed(context(found, request), error));
+        return bodies.discard(request).thenApply(discarded -> failed(Optional.empty(), error));
     }
 
     /** @throws ApiException if the request is rejected before its body is read */
@@ -207,9 +207,9 @@ final class ApiServer {
                     admission.leave();
                     if (failure != null) {
                         account.close();
-                        ApiException problem = problem(failure);
-                        recorder.failed(context, problem);
-                        return failed(Optional.empty(), problem);
+                        ApiException error = toApiException(failure);
+                        recorder.failed(context, error);
+                        return failed(Optional.empty(), error);
                     }
                     recorder.done(context);
                     return new Responded(response, Optional.empty(), "done");
@@ -227,8 +227,8 @@ final class ApiServer {
     }
 
     private Responded failed(Optional<Message> parsed, Throwable failure) {
-        var problem = problem(failure);
-        return new Responded(response(problem), parsed, problem.reason().name());
+        var error = toApiException(failure);
+        return new Responded(response(error), parsed, error.reason().name());
     }
 
     private static boolean isForDocument(HttpRequest request) {
@@ -313,36 +313,36 @@ final class ApiServer {
         return Duration.ofMillis(Integer.parseInt(said.get(0)));
     }
 
-    private ApiException problem(Throwable failure) {
+    private ApiException toApiException(Throwable failure) {
         Throwable cause = failure;
         while (cause instanceof CompletionException && cause.getCause() != null) {
             cause = cause.getCause();
         }
-        if (cause instanceof ApiException problem) {
-            return problem;
+        if (cause instanceof ApiException error) {
+            return error;
         }
         LOG.error("a request to the HTTP port failed with an unexpected error", cause);
         return ApiException.of(ErrorReason.INTERNAL, "this node failed to handle the request; its log tells why");
     }
 
-    static HttpResponse response(ApiException problem) {
-        int status = status(problem);
-        var error = ApiError.newBuilder()
-                .setCode(problem.code().name())
-                .setReason(problem.reason().name())
-                .setMessage(problem.message())
-                .setField(problem.field().orElse(""))
-                .setRetryMillis(problem.retryMillis());
-        HttpResponse response = response(status, json(error.build()));
+    static HttpResponse response(ApiException error) {
+        int status = status(error);
+        var body = ApiError.newBuilder()
+                .setCode(error.code().name())
+                .setReason(error.reason().name())
+                .setMessage(error.message())
+                .setField(error.field().orElse(""))
+                .setRetryMillis(error.retryMillis());
+        HttpResponse response = response(status, json(body.build()));
         if (status == 401) {
             // This makes a browser ask for a user and a password. The password is the token.
             response = response.addHeader(
                     RawHeader.create("WWW-Authenticate", "Basic realm=\"aitta: a token as password\""));
         }
-        return problem.retryMillis() == 0
+        return error.retryMillis() == 0
                 ? response
                 : response.addHeader(RawHeader.create(
-                        "Retry-After", Long.toString(TimeUnit.MILLISECONDS.toSeconds(problem.retryMillis() + 999L))));
+                        "Retry-After", Long.toString(TimeUnit.MILLISECONDS.toSeconds(error.retryMillis() + 999L))));
     }
 
     /**
@@ -350,8 +350,8 @@ final class ApiServer {
      * instead of 400, and errors of HTTP itself have a status that no gRPC code has. Clients can tell by the status
      * alone whether a write may have been applied: only after 504 (outcome unknown) and 500 (a bug).
      */
-    static int status(ApiException problem) {
-        return switch (problem.reason()) {
+    static int status(ApiException error) {
+        return switch (error.reason()) {
             case METHOD_UNKNOWN -> 405;
             case BODY_TIMEOUT -> 408;
             case CONDITION_FAILED -> 412;
@@ -359,7 +359,7 @@ final class ApiServer {
             case NOT_JSON -> 415;
             case OUTCOME_UNKNOWN -> 504;
             default ->
-                switch (problem.code()) {
+                switch (error.code()) {
                     case OK -> 200;
                     case INVALID_ARGUMENT, OUT_OF_RANGE -> 400;
                     case UNAUTHENTICATED -> 401;

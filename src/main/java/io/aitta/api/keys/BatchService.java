@@ -241,9 +241,9 @@ public record BatchService(
             /** Stores the result of one read. If it was rejected, the partition's other keys get the same error. */
             private void fill(GetReply reply) {
                 if (reply instanceof Rejection rejected) {
-                    var problem = ApiException.of(rejected);
+                    var error = ApiException.of(rejected);
                     KeyRead failed =
-                            KeyRead.newBuilder().setError(problem.toKeyError()).build();
+                            KeyRead.newBuilder().setError(error.toKeyError()).build();
                     while (next < keys.size()) {
                         reads[positions.get(next++)] = failed;
                     }

@@ -198,10 +198,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        private void evicted(ApiException problem) {
+        private void evicted(ApiException error) {
             // Otherwise the client would take the error for the reply to a command that may have run.
             if (runs.isEmpty() && writer.size() == 0 && isAvailable(out)) {
-                push(out, ByteString.fromString("-OOM " + problem.message() + "\r\n"));
+                push(out, ByteString.fromString("-OOM " + error.message() + "\r\n"));
                 completeStage();
             } else {
                 reset();
@@ -451,9 +451,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         private boolean mayRun(Step step) {
             int limit = services.limits().responseBytes();
             if (step.isRead() && step.run.outcomeBytes > limit) {
-                step.problem = Request.replyTooLarge(limit, Request.FEWER_KEYS);
+                step.error = Request.replyTooLarge(limit, Request.FEWER_KEYS);
             }
-            return step.problem == null;
+            return step.error == null;
         }
 
         private void take(PartitionId partition, List<Step> done) {
@@ -499,7 +499,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         private void fail(CommandRun run, Throwable failure) {
             var error = Errors.of(failure);
             responded(run, Reply.error(error.getMessage()));
-            dispatch.recorder.failed(run.context, Errors.problemOf(error));
+            dispatch.recorder.failed(run.context, Errors.toApiException(error));
         }
 
         private void responded(CommandRun run, Reply reply) {

@@ -17,14 +17,14 @@ final class Errors {
         return of(ApiException.of(failure));
     }
 
-    static RedisException of(ApiException problem) {
-        return new RedisException(problem.reason(), RedisException.text(problem.reason(), problem.message()), problem);
+    static RedisException of(ApiException error) {
+        return new RedisException(error.reason(), RedisException.text(error.reason(), error.message()), error);
     }
 
     /** The error as the node's metrics and logs need it. */
-    static ApiException problemOf(RedisException error) {
-        return error.getCause() instanceof ApiException problem
-                ? problem
-                : ApiException.of(error.reason(), error.getMessage());
+    static ApiException toApiException(RedisException reply) {
+        return reply.getCause() instanceof ApiException error
+                ? error
+                : ApiException.of(reply.reason(), reply.getMessage());
     }
 }

@@ -21,11 +21,11 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
         Plan next() {
             var replies = new ArrayList<RedisReply>(steps.size());
             for (Step step : steps) {
-                if (step.problem != null
-                        && !step.problem.isOutcomeUnknown()
+                if (step.error != null
+                        && !step.error.isOutcomeUnknown()
                         && steps.stream().anyMatch(Step::mayHaveWritten)) {
                     throw Errors.of(
-                            ApiException.outcomeUnknown("a part of it has failed: " + step.problem.message(), false));
+                            ApiException.outcomeUnknown("a part of it has failed: " + step.error.message(), false));
                 }
                 replies.add(step.reply());
             }

@@ -22,7 +22,7 @@ final class Step {
     /** Null: it has not been done, or there is an error. */
     Outcome outcome;
 
-    ApiException problem;
+    ApiException error;
 
     /** Whether it was sent at least once with an unknown outcome. */
     boolean isPerhapsDone;
@@ -39,13 +39,13 @@ final class Step {
 
     boolean mayHaveWritten() {
         return !isRead()
-                && (problem == null ? outcome.hasRedis() && !isError(outcome.getRedis()) : problem.isOutcomeUnknown());
+                && (error == null ? outcome.hasRedis() && !isError(outcome.getRedis()) : error.isOutcomeUnknown());
     }
 
     /** The reply of a step that has completed. Throws its error. */
     RedisReply reply() {
-        if (problem != null) {
-            throw Errors.of(problem);
+        if (error != null) {
+            throw Errors.of(error);
         }
         if (outcome.hasRejected()) {
             throw Errors.of(ApiException.rejectedByReplica(outcome.getRejected()));

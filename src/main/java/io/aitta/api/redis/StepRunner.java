@@ -85,8 +85,8 @@ final class StepRunner {
 
         abstract void send();
 
-        boolean mayTryAgain(ApiException problem) {
-            return RETRYABLE.contains(problem.reason())
+        boolean mayTryAgain(ApiException error) {
+            return RETRYABLE.contains(error.reason())
                     && deadlineNanos - System.nanoTime()
                             > Duration.ofMillis(BACKOFF_MILLIS.delay(retries)).toNanos();
         }
@@ -131,12 +131,12 @@ final class StepRunner {
                 done.complete(null);
                 return;
             }
-            ApiException problem =
+            ApiException error =
                     response instanceof Rejection rejected ? ApiException.of(rejected) : ApiException.of(failure);
-            if (mayTryAgain(problem)) {
+            if (mayTryAgain(error)) {
                 sendAgain();
             } else {
-                steps.forEach(step -> step.problem = problem);
+                steps.forEach(step -> step.error = error);
                 done.complete(null);
             }
         }
@@ -241,11 +241,11 @@ final class StepRunner {
                 keepThoseInOrder();
                 isInquiring = false;
                 sendRest();
-            } else if (!isForgotten(unresolved.get()) && mayTryAgain(unresolved.get().problem)) {
+            } else if (!isForgotten(unresolved.get()) && mayTryAgain(unresolved.get().error)) {
                 sendAgain();
             } else {
-                var problem = unresolved.get().problem;
-                steps.forEach(step -> step.problem = notDone(step, problem));
+                var error = unresolved.get().error;
+                steps.forEach(step -> step.error = notDone(step, error));
                 end(numbers.size());
                 done.complete(null);
             }
@@ -269,7 +269,7 @@ final class StepRunner {
                     session.end(numbers.get(i));
                 }
                 if (isOvertaken) {
-                    step.problem = notDone(
+                    step.error = notDone(
                             step,
                             ApiException.of(
                                     ErrorReason.NO_PRIMARY, "the primary was lost, and only later writes were done"));
@@ -294,7 +294,7 @@ final class StepRunner {
             var step = steps.get(position);
             boolean isOvertaken =
                     !step.isPerhapsDone && position + 1 < steps.size() && steps.get(position + 1).isPerhapsDone;
-            return step.problem != null && mayTryAgain(step.problem) && !isOvertaken && !isForgotten(step);
+            return step.error != null && mayTryAgain(step.error) && !isOvertaken && !isForgotten(step);
         }
 
         private void end(int to) {
@@ -306,7 +306,7 @@ final class StepRunner {
          * been applied must keep their numbers, because the partition recognizes them by these.
          */
         private boolean isHeldUp() {
-            return steps.get(0).problem.reason() == ErrorReason.SESSION_FULL
+            return steps.get(0).error.reason() == ErrorReason.SESSION_FULL
                     && session.acknowledgedBelow() == acknowledgedBelow
                     && steps.stream().noneMatch(step -> step.isPerhapsDone);
         }
@@ -319,9 +319,9 @@ final class StepRunner {
             long notBefore = steps.get(0).outcome.getRejected().getSessionsFromMillis();
             var renewed = stamps.renewed(partition, session, notBefore);
             if (steps.stream().anyMatch(step -> step.isPerhapsDone)) {
-                var problem =
+                var error =
                         ApiException.outcomeUnknown("the partition has forgotten the session it was sent in", false);
-                steps.forEach(step -> step.problem = problem);
+                steps.forEach(step -> step.error = error);
                 done.complete(null);
             } else if (isRenewed) {
                 done.complete(null);
@@ -338,25 +338,25 @@ final class StepRunner {
         }
 
         private void fill(Step step, WriteReply response) {
-            step.problem = null;
+            step.error = null;
             step.outcome = null;
             step.run.context.setStages(response);
             if (response instanceof Rejection rejected) {
-                step.problem = notDone(step, ApiException.of(rejected));
+                step.error = notDone(step, ApiException.of(rejected));
             } else if (response instanceof WriteReply.Unknown unknown) {
                 step.isPerhapsDone = true;
-                step.problem = unknown(unknown.message());
+                step.error = unknown(unknown.message());
             } else {
                 step.outcome = outcome((WriteReply.Done) response);
                 if (RETRYABLE.contains(step.outcome.getRejected().getReason()) || isForgotten(step)) {
-                    step.problem = notDone(step, ApiException.rejectedByReplica(step.outcome.getRejected()));
+                    step.error = notDone(step, ApiException.rejectedByReplica(step.outcome.getRejected()));
                 }
             }
         }
 
         /** The error of a step that was not done this time. */
-        private ApiException notDone(Step step, ApiException problem) {
-            return step.isPerhapsDone ? unknown(problem.message()) : problem;
+        private ApiException notDone(Step step, ApiException error) {
+            return step.isPerhapsDone ? unknown(error.message()) : error;
         }
 
         private ApiException unknown(String message) {

@@ -150,11 +150,11 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
             try {
                 PartitionRequest.outcome(responses.get(i), Outcome.getDefaultInstance(), call);
             } catch (RuntimeException rejected) {
-                ApiException problem = ApiException.of(rejected);
+                ApiException error = ApiException.of(rejected);
                 failed++;
-                isUnknown |= problem.isOutcomeUnknown();
-                if (worst == null || weight(problem) > weight(worst)) {
-                    worst = problem;
+                isUnknown |= error.isOutcomeUnknown();
+                if (worst == null || weight(error) > weight(worst)) {
+                    worst = error;
                     worstPartition = first + i;
                 }
             }
@@ -176,17 +176,17 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
      * The most severe error decides the response: first one that no retry solves, then an unknown outcome, then any
      * other.
      */
-    private static int weight(ApiException problem) {
-        return advice(problem).equals(AGAIN) ? problem.isOutcomeUnknown() ? 1 : 0 : 2;
+    private static int weight(ApiException error) {
+        return advice(error).equals(AGAIN) ? error.isOutcomeUnknown() ? 1 : 0 : 2;
     }
 
     /** Advice on how to remove the rest. With a new sequence number, finished partitions are cleared again. */
-    private static String advice(ApiException problem) {
-        if (problem.reason() == ErrorReason.SESSION_REUSED) {
+    private static String advice(ApiException error) {
+        if (error.reason() == ErrorReason.SESSION_REUSED) {
             return "a retry with this sequence cannot remove the rest; send the request with an unused sequence, which"
                     + " also removes keys written in the meantime";
         }
-        if (problem.reason() == ErrorReason.SESSION_EXPIRED || problem.reason() == ErrorReason.SESSION_AHEAD) {
+        if (error.reason() == ErrorReason.SESSION_EXPIRED || error.reason() == ErrorReason.SESSION_AHEAD) {
             return "a retry in this session cannot remove the rest; send the request in a new session, which also"
                     + " removes keys written in the meantime";
         }

@@ -79,7 +79,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
                 part.span(), part.tag(), after, PAGE_ROWS, PAGE_BYTES, keysOnly, snapshot.get(), false, false);
         return partitions.scan(partition, query, level, call.deadlineNanos()).thenCompose(response -> {
             if (response instanceof Rejection rejected) {
-                throw problem(rejected);
+                throw toApiException(rejected);
             }
             var page = (ScanReply.Page) response;
             ByteString next = page.rows().next();
@@ -94,7 +94,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
     /**
      * Converts a rejection. The client did not ask for a scan, so SCAN_EXPIRED becomes an error that invites a retry.
      */
-    private ApiException problem(Rejection rejection) {
+    private ApiException toApiException(Rejection rejection) {
         return rejection.reason() == ErrorReason.SCAN_EXPIRED
                 ? ApiException.of(
                         ErrorReason.NO_PRIMARY,
@@ -163,9 +163,9 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
         /**
          * The error to report. If keys were removed before it, the outcome is neither done nor rejected, but unknown.
          */
-        ApiException ended(ApiException problem) {
-            if (removed == 0 && !problem.isOutcomeUnknown()) {
-                return problem;
+        ApiException ended(ApiException error) {
+            if (removed == 0 && !error.isOutcomeUnknown()) {
+                return error;
             }
             return ApiException.outcomeUnknown(
                     String.format(
@@ -174,8 +174,8 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
                                     + " send the same request again to remove the rest",
                             SafeText.escaped(part.tag()),
                             removed,
-                            problem.reason(),
-                            problem.message()),
+                            error.reason(),
+                            error.message()),
                     call.isExpired());
         }
     }

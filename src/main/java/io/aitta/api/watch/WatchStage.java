@@ -236,10 +236,10 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         }
 
         private void fail(Rejection rejection) {
-            var problem = rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
+            var error = rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
                     ? gone.apply(watched)
                     : Optional.<ApiException>empty();
-            failStage(problem.orElseGet(() -> ApiException.of(rejection)));
+            failStage(error.orElseGet(() -> ApiException.of(rejection)));
         }
 
         // ---- sending --------------------------------------------------------------------------------------------

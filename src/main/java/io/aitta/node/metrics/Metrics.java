@@ -32,7 +32,7 @@ public final class Metrics implements AutoCloseable {
     private final ReplicaMetrics replicas;
     private final SlowLog slowLog;
     private final Tracing tracing;
-    private final int problemsPerSecond;
+    private final int errorsPerSecond;
 
     /** @param tracing closed with this */
     public Metrics(MetricsSettings settings, Tracing tracing, String node) {
@@ -55,7 +55,7 @@ public final class Metrics implements AutoCloseable {
         journal = new JournalMetrics(registry);
         replicas = new ReplicaMetrics(registry);
         slowLog = new SlowLog(settings, registry);
-        problemsPerSecond = settings.problemsPerSecond();
+        errorsPerSecond = settings.errorsPerSecond();
         this.tracing = tracing;
     }
 
@@ -85,8 +85,8 @@ public final class Metrics implements AutoCloseable {
     }
 
     /** The maximum number of failed requests that are logged per second. */
-    public int problemsPerSecond() {
-        return problemsPerSecond;
+    public int errorsPerSecond() {
+        return errorsPerSecond;
     }
 
     /** {@code GET /metrics}, as Prometheus scrapes it. */

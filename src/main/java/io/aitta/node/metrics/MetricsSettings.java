@@ -13,10 +13,10 @@ import java.time.Duration;
  * @param sample the interval at which expensive values are updated
  * @param slowThreshold requests that take at least this long are slow
  * @param slowEntries the maximum number of slow requests that are kept
- * @param problemsPerSecond the maximum number of failed requests that are logged per second
+ * @param errorsPerSecond the maximum number of failed requests that are logged per second
  */
 public record MetricsSettings(
-        int tables, int partitions, Duration sample, Duration slowThreshold, int slowEntries, int problemsPerSecond) {
+        int tables, int partitions, Duration sample, Duration slowThreshold, int slowEntries, int errorsPerSecond) {
     public static MetricsSettings read(Settings settings) {
         ConfigSection metrics = settings.section("aitta.metrics");
         ConfigSection slow = settings.section("aitta.slow-log");
@@ -26,6 +26,6 @@ public record MetricsSettings(
                 metrics.duration("sample", Duration.ofMillis(100), Duration.ofMinutes(10)),
                 slow.duration("threshold", Duration.ofMillis(1), Duration.ofHours(1)),
                 slow.integer("entries", 1, 100_000),
-                settings.section("aitta.request-log").integer("problems-per-second", 0, 100_000));
+                settings.section("aitta.request-log").integer("errors-per-second", 0, 100_000));
     }
 }

@@ -264,7 +264,7 @@ public final class MemoryBudget {
 
     /** The bytes that one request, stream or buffer has charged to an account. Charges after closing are ignored. */
     public static final class Reservation implements AutoCloseable {
-        /** For work that no client connection pays for. */
+        /** For work that is not charged to a client connection. */
         public static final Reservation NONE = new Reservation(null);
 
         private final Account account;

@@ -63,17 +63,17 @@ public final class AittaTable {
         return scope.table();
     }
 
-    /** The same table with another deadline for each call, above zero. */
+    /** Returns a view of this table with the given per-call deadline, which must be positive. */
     public AittaTable withDeadline(Duration deadline) {
         return new AittaTable(scope.withDeadline(deadline));
     }
 
-    /** The same table with another consistency of its reads. The default is {@link Consistency#TABLE_DEFAULT}. */
+    /** Returns a view with the given read consistency. The default is {@link Consistency#TABLE_DEFAULT}. */
     public AittaTable withConsistency(Consistency consistency) {
         return new AittaTable(scope.withConsistency(consistency));
     }
 
-    /** The same table with another acknowledgement of writes. The default is {@link Acknowledgement#QUORUM}. */
+    /** Returns a view with the given write acknowledgement. The default is {@link Acknowledgement#QUORUM}. */
     public AittaTable withAcknowledgement(Acknowledgement acknowledgement) {
         return new AittaTable(scope.withAcknowledgement(acknowledgement));
     }

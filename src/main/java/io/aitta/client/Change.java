@@ -39,7 +39,7 @@ public record Change(
         EXPIRY_CHANGED,
         /** All keys of a range were removed. */
         RANGE_DELETED,
-        /** Fields of a hash, which Redis clients make, were set or removed. The change does not say which. */
+        /** Fields of a Redis hash were set or removed. The event does not list them. */
         FIELDS_CHANGED,
         /** A kind that this release of the client does not know. */
         OTHER

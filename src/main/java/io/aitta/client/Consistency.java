@@ -26,7 +26,7 @@ public final class Consistency {
         this.maxStalenessMillis = maxStalenessMillis;
     }
 
-    /** Sees what the nearest replica has, however old that is. This works without a majority. */
+    /** Reads from the nearest replica, with unbounded staleness. This works without a majority. */
     public static Consistency eventual() {
         return EVENTUAL;
     }

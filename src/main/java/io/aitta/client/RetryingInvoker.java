@@ -206,7 +206,7 @@ final class RetryingInvoker {
                 });
     }
 
-    /** The attempts of one call. Each begins after the end of the one before, so no lock is needed. */
+    /** The attempts of one call. They run sequentially, so no lock is needed. */
     private final class Attempts<Q, R, T> {
         final AittaFuture<T> result = new AittaFuture<>();
         private final RetryableCall<Q, R, T> call;

@@ -18,7 +18,7 @@ public record PartitionId(String table, long tableEpoch, int partition) implemen
         }
     }
 
-    /** Reads what {@link #toString()} wrote. Table names contain neither '@' nor '/'. */
+    /** Parses the format of {@link #toString()}. Table names contain neither '@' nor '/'. */
     public static PartitionId parse(String text) {
         int at = text.lastIndexOf('@');
         int slash = text.lastIndexOf('/');

@@ -82,7 +82,7 @@ public final class Operations {
         return marker(name, null);
     }
 
-    /** The same with a number in a session, or null. */
+    /** As above, with a session stamp, which may be null. */
     public static byte[] marker(ByteString name, SessionStamp session) {
         return encode(Operation.newBuilder().setMarker(name), session);
     }

@@ -22,7 +22,7 @@ public interface RowReader {
      */
     boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor);
 
-    /** Reports a row that is not what was written, and returns the exception to throw. */
+    /** Reports a corrupt row, and returns the exception to throw. */
     Failure corrupt(String evidence);
 
     /** Decodes a row without copying it. */

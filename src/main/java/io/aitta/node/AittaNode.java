@@ -190,7 +190,7 @@ public final class AittaNode implements AutoCloseable {
         return node;
     }
 
-    /** Begins a graceful stop, and returns at once. */
+    /** Starts a graceful shutdown, and returns immediately. */
     void requestStop() {
         isStopRequested = true;
         node.stop();

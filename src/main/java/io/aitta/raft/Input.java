@@ -80,7 +80,7 @@ public sealed interface Input {
         }
     }
 
-    /** One step of membership: never more than one voter comes or goes at a time. */
+    /** A single-server membership change: at most one voter is added or removed at a time. */
     sealed interface Change {
         NodeId node();
 

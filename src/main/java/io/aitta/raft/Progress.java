@@ -50,7 +50,7 @@ final class Progress {
      * disk.
      */
     long maxHeldBytes = FIRST_HELD_BYTES;
-    /** The newest sending time that came back in a response. */
+    /** The latest send timestamp that the peer has echoed in a response. */
     long lastAckedSend = PrimaryRole.NO_ACK;
 
     long retryAt = RaftNode.NEVER;
@@ -183,7 +183,7 @@ final class Progress {
         retryAt = RaftNode.NEVER;
     }
 
-    /** The peer has started again, and may not know any more what is committed. */
+    /** The peer has restarted, and may have lost its commit index. */
     void announced() {
         restart();
         mayHaveLostData = true;

@@ -99,7 +99,7 @@ public final class RaftNode {
                 log.base());
         var membership = state.membership();
         if (!log.covers(applied) || !log.termAt(applied).equals(appliedTerm)) {
-            // An empty snapshot does not say who belongs to the group.
+            // An empty snapshot carries no membership.
             membership = applied.equals(LogIndex.ZERO) ? log.baseMembership() : appliedMembership;
             install(applied, appliedTerm, membership, ready, nowNanos);
         }
@@ -118,7 +118,7 @@ public final class RaftNode {
         return ready;
     }
 
-    /** Decides what to do about an input. {@code nowNanos} is a monotonic clock that never goes back. */
+    /** Advances the state machine by one input. {@code nowNanos} must come from a monotonic clock. */
     public Ready decide(Input input, long nowNanos) {
         Invariant.check(!persisting, "input %s while events are being persisted", input);
         var ready = new Ready();
@@ -431,7 +431,7 @@ public final class RaftNode {
             becomeFollower(Optional.empty());
         }
         if (isKnownPrimary(from)) {
-            // The primary asks for votes, so it was restarted and is not primary any more.
+            // The primary asks for votes, so it was restarted and is no longer primary.
             knownPrimary = Optional.empty();
             scheduleElection(now);
         }

@@ -84,7 +84,7 @@ public class SafetyRules {
         return entryTerm.equals(primaryTerm);
     }
 
-    /** How many voters must agree. */
+    /** The quorum size. */
     protected int quorum(Membership membership) {
         return membership.majority();
     }

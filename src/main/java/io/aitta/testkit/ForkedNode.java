@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
  * thread at a time should start or stop a node.
  */
 public class ForkedNode {
-    /** For a small node that starts quickly, at the cost of its top speed. */
+    /** For a small node that starts quickly, at the cost of peak throughput. */
     public static final List<String> DEFAULT_JVM_OPTIONS =
             List.of("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1");
 
@@ -222,7 +222,7 @@ public class ForkedNode {
         }
     }
 
-    /** What {@code /ready} says, and the end of the log. */
+    /** The response of {@code /ready}, and the tail of the log. */
     private String diagnosis() {
         String readiness;
         try {

@@ -131,7 +131,7 @@ final class CheckRules {
         String id = node.getId();
         var vitals = cluster.vitals().get(new NodeId(id));
         if (cluster.faults().containsKey(new NodeId(id))) {
-            // The cause says more than its symptoms, such as a node that does not respond.
+            // Report the root cause rather than its symptoms, such as an unresponsive node.
             fault(new NodeId(id));
         } else {
             state(node, vitals != null);

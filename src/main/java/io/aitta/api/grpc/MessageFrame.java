@@ -5,7 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.proto.v1.ErrorReason;
 import org.apache.pekko.util.ByteString;
 
-/** gRPC's framing of a message: one byte that says whether it is compressed, four of length, then the message. */
+/** gRPC's length-prefixed message: a one-byte compression flag, a four-byte length, then the payload. */
 final class MessageFrame {
     static final int HEADER_BYTES = 5;
 

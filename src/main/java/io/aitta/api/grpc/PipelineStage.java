@@ -86,7 +86,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
     record OpenedCall(PipelineCall request, PendingCall call) {}
 
     private final class Logic extends GraphStageLogic {
-        /** Responses that any thread has delivered, in the order in which they came. */
+        /** Responses that any thread has delivered, in arrival order. */
         private final Queue<PendingCall> responded = new ConcurrentLinkedQueue<>();
         /** Whether this stage will look at {@link #responded} again without a wake-up. */
         private final AtomicBoolean awake = new AtomicBoolean();
@@ -97,7 +97,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         private final Set<Long> ids = new HashSet<>();
         /** The number of calls whose responses have not been sent, including those with an id that was rejected. */
         private int held;
-        /** Responses that have not been sent, in the order in which they came. */
+        /** Responses that have not been sent, in arrival order. */
         private final ArrayDeque<PendingCall> ready = new ArrayDeque<>();
         /** The bytes of calls without responses, and of the responses in {@link #ready}. */
         private long heldBytes;

@@ -66,7 +66,7 @@ final class Reflection {
 
     /** Removes the headers that would turn on decompression and compression without a limit. */
     CompletionStage<HttpResponse> handle(HttpRequest request, Http2Streams.Stream stream) throws Exception {
-        // Pekko gRPC does not tell what it buffers. A response is smaller than this too.
+        // Pekko gRPC does not expose its buffer size. A response is smaller than this too.
         stream.memory().add(2 * MAX_BYTES);
         HttpRequest bounded = (HttpRequest) request.removeHeader("grpc-encoding")
                 .removeHeader("grpc-accept-encoding")

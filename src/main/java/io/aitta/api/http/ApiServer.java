@@ -67,7 +67,7 @@ final class ApiServer {
             ApiException.of(ErrorReason.REQUEST_TOO_LARGE, "the body is larger than " + MAX_BODY_BYTES + " bytes");
     private static final ApiException STUCK = ApiException.outcomeUnknown(
             "this node did not complete the request in time; its disk may be stalled", true);
-    /** What surrounds the path in a request line. Clients of a proxy send the scheme and the host too. */
+    /** The overhead of a request line beyond its path. Clients of a proxy send the scheme and the host too. */
     private static final Pattern ORIGIN_AND_QUERY = Pattern.compile("^[^/]*://[^/]*|\\?.*");
 
     private static final Logger LOG = LoggerFactory.getLogger(ApiServer.class);

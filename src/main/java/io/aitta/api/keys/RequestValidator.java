@@ -42,7 +42,7 @@ public record RequestValidator(LimitSettings limits) {
         return table.maxValueBytes(limits.valueBytes());
     }
 
-    /** What the primary must know about the table to run a request. */
+    /** The table settings that the primary needs to evaluate a request. */
     TableSettings settings(TableRoutes table) {
         return TableSettings.newBuilder()
                 .setDefaultTimeToLiveMillis(table.defaultTimeToLiveMillis())

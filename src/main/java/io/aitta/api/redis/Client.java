@@ -47,7 +47,7 @@ final class Client {
     boolean followsRedirects;
 
     boolean isClosing;
-    /** Takes the charge for what the running {@link Plan.Alone} collects for its reply. Any thread may add to it. */
+    /** Accounts for the reply data that the running {@link Plan.Alone} collects. Any thread may add to it. */
     Reservation collected = Reservation.NONE;
 
     /** Null: there is no transaction. */
@@ -64,7 +64,7 @@ final class Client {
         this.localAddress = localAddress;
     }
 
-    /** The approximate heap that the client has made this object take. */
+    /** The approximate heap size of this client's connection state. */
     long heldBytes() {
         long transaction = queued == null ? 0 : queuedBytes + (long) QUEUED_OVERHEAD_BYTES * queued.size();
         return transaction + watchedBytes + 2L * (name.length() + library.length() + libraryVersion.length());

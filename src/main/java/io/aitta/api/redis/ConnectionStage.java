@@ -176,7 +176,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 leave(run);
                 run.plan = null;
             });
-            // They keep this object reachable, so all that is no longer charged must go.
+            // They keep this object reachable, so release everything that is no longer charged.
             runs.clear();
             queues.clear();
             chunks.clear();

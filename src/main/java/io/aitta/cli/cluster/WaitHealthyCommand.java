@@ -71,7 +71,7 @@ final class WaitHealthyCommand extends CliCommand {
     private record Verdict(boolean healthy, long epoch, int partitions, List<String> problems) {}
 
     private Report last = new Report(0, 0, List.of(), false);
-    /** What the last check that was not cut short has found; empty before the first one. */
+    /** The result of the last completed check; empty before the first one. */
     private String found = "";
 
     @Override

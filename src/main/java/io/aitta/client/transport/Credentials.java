@@ -23,7 +23,7 @@ public final class Credentials {
         this.token = token;
     }
 
-    /** @param trusted a PEM file of trusted certificates; null: those that Java trusts */
+    /** @param trusted a PEM file of trusted certificates; null for the JVM's default trust store */
     public Credentials withTls(Path trusted) {
         try (var certificates = trusted == null ? null : Files.newInputStream(trusted)) {
             return new Credentials(

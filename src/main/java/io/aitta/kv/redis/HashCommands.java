@@ -19,7 +19,7 @@ import java.util.function.Predicate;
 
 /** Commands on hashes. */
 final class HashCommands {
-    /** What an element takes in a reply, in addition to its bytes. */
+    /** The per-element overhead in a reply. */
     private static final int ELEMENT_BYTES = 4;
 
     private HashCommands() {}

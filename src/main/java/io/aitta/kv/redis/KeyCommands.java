@@ -181,7 +181,7 @@ final class KeyCommands {
         keys.fields(from).visit(null, field -> {
             fields.add(field);
             bytes[0] += field.getSerializedSize();
-            // More could not be written, and putFields will say so.
+            // A larger hash cannot be written, and putFields rejects it.
             return bytes[0] <= SizeLimits.OPERATION_CHANGES;
         });
         if (keys.get(to).isPresent()) {

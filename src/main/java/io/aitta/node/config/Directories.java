@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 
-/** What {@link Files} lacks for directories. */
+/** Directory operations that {@link Files} lacks. */
 public final class Directories {
     private Directories() {}
 

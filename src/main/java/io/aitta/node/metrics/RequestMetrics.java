@@ -160,7 +160,7 @@ public final class RequestMetrics {
         }
     }
 
-    /** The timers of one operation on one table, made when they are first needed. */
+    /** The timers of one operation on one table, created lazily. */
     private final class TableMeters {
         private final String operation;
         private final String table;

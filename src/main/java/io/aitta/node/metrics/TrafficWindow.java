@@ -29,7 +29,7 @@ public final class TrafficWindow {
         window.sample(nowNanos, totals);
     }
 
-    /** How long the window is, in nanoseconds; 0: nothing is known yet. */
+    /** The length of the window in nanoseconds; 0 if there is no data yet. */
     long nanos() {
         return window.isKnown() ? window.nanos() : 0;
     }

@@ -1,6 +1,6 @@
 package io.aitta.node.security;
 
-/** Decides who may do what. Every port asks it. Thread-safe, never blocks. */
+/** Authenticates and authorizes the requests of all ports. Thread-safe, never blocks. */
 @FunctionalInterface
 public interface Authorizer {
     /** Lets everyone do everything. Used if no tokens are configured. */

@@ -28,7 +28,7 @@ final class MinCostBalancer {
 
     // By vertex: the arcs that leave it.
     private final int[][] arcs;
-    // By vertex: the flow that comes in, minus the flow that goes out.
+    // The excess of each vertex: inflow minus outflow.
     private final int[] surplus;
     private final int[] potential;
     private final int[] level;

@@ -22,7 +22,7 @@ final class TablePlan {
     private TableShares shares;
     private boolean settled;
 
-    /** Also adds the table's voters to what the nodes carry. */
+    /** Also adds the table's voters to the nodes' load. */
     TablePlan(Topology topology, TableInfo table, Map<PartitionId, Move> inProgress, PlanNodes nodes) {
         this.table = table;
         this.nodes = nodes;

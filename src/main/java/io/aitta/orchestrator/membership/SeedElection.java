@@ -29,7 +29,7 @@ import java.util.stream.Collectors;
  */
 public final class SeedElection {
     private static final long MILLI = 1_000_000;
-    /** A vote expires when nothing has come from its candidate for this time. */
+    /** A vote expires when its candidate has been silent for this long. */
     static final long VOTE_TIMEOUT = 4_000 * MILLI;
     /**
      * A vote only counts if it responds to a message that the candidate sent within this time. Well below
@@ -118,7 +118,7 @@ public final class SeedElection {
         votedAt = now;
     }
 
-    /** The addresses to ask: the seeds, the remembered nodes, and nodes from which a message has come lately. */
+    /** The addresses to ask: the seeds, the remembered nodes, and nodes heard from recently. */
     public Set<String> contacts() {
         var all = new TreeSet<>(contacts);
         all.addAll(received.keySet());

@@ -243,7 +243,7 @@ public final class Reconciler {
                 .toList();
     }
 
-    /** Commands that remove the nodes that were declared lost and hold nothing any more. */
+    /** Commands that remove the nodes that were declared lost and no longer hold replicas. */
     private List<TopologyCommand> removals(Topology topology, Set<NodeId> up) {
         return topology.nodes().stream()
                 .filter(node -> node.overrides().lost()

@@ -136,7 +136,7 @@ public interface PartitionAccess {
             long deadlineNanos,
             WriteObserver observer);
 
-    /** The same for one operation. */
+    /** As above, for a single operation. */
     default CompletionStage<WriteReply> write(
             PartitionId partition, byte[] operation, Acknowledgement acknowledgement, long deadlineNanos) {
         var response = new CompletableFuture<WriteReply>();
@@ -155,7 +155,7 @@ public interface PartitionAccess {
      */
     CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
 
-    /** The same for values alone. */
+    /** As above, for plain values only. */
     default CompletionStage<GetReply> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         var gets = new ArrayList<GetOperation>(keys.size());

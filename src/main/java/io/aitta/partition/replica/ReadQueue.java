@@ -98,7 +98,7 @@ final class ReadQueue {
         return true;
     }
 
-    /** How often the first read that waits for a primary was forwarded; 0 if none waits. */
+    /** The hop count of the first read that is waiting for a primary; 0 if there is none. */
     int hopsOfFirst() {
         return forPrimary.isEmpty() ? 0 : forPrimary.peekFirst().hops();
     }

@@ -76,7 +76,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         ActorRef<Response> replyTo();
 
-        /** How often it was forwarded. */
+        /** The number of times that the request has been forwarded. */
         int hops();
 
         Range range();
@@ -391,7 +391,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return this;
     }
 
-    /** What this replica may queue if all replicas of the node are to stay within an eighth of the heap. */
+    /** This replica's queue limit, which keeps all replicas of the node within an eighth of the heap. */
     private long queueShareBytes() {
         long others = replicaContext.replicas().all().stream()
                 .filter(replica -> replica != local)

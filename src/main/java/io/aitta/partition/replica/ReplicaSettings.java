@@ -8,7 +8,7 @@ import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
 import java.time.Duration;
 
-/** The sections {@code aitta.replication} and {@code aitta.store}: how replicas work together, and what they keep. */
+/** The settings in {@code aitta.replication} and {@code aitta.store}. */
 public record ReplicaSettings(
         RaftConfig replication,
         ReplicaLimits limits,

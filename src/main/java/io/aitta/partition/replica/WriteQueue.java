@@ -29,7 +29,7 @@ final class WriteQueue {
         return writes.isEmpty();
     }
 
-    /** How often the first write was forwarded; 0 if there is none. */
+    /** The hop count of the first write; 0 if the queue is empty. */
     int hopsOfFirst() {
         var first = writes.peekFirst();
         return first == null ? 0 : first.hops();

@@ -90,7 +90,7 @@ public final class NodeClock {
         return nanos.getAsLong();
     }
 
-    /** Milliseconds since 1970. May go back, by as much as clocks are corrected. */
+    /** Unix time in milliseconds. Not monotonic: clock corrections can move it backwards. */
     public long millis() {
         long offset = look();
         return monotonicMillis() + Math.max(least, Math.min(most, offset));

@@ -46,7 +46,7 @@ final class H2Database implements SqlDatabase {
     private final JournalSettings settings;
     private final String fileSystem;
 
-    /** Null before the first opening. A failed connection does not tell its database any more. */
+    /** Null until first opened. Kept here because a failed connection no longer exposes its database. */
     private Database database;
 
     H2Database(JournalSettings settings) {

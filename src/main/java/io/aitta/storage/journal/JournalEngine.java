@@ -4,7 +4,9 @@ import java.sql.SQLException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** A place for binlogs, with what {@link Journal} and {@link Binlogs} need beyond Pekko's plugins. Thread-safe. */
+/**
+ * A binlog backend: the operations that {@link Journal} and {@link Binlogs} need beyond Pekko's plugins. Thread-safe.
+ */
 sealed interface JournalEngine extends AutoCloseable permits SegmentJournal, SqlJournal {
     /** {@link Journal} explains the components. */
     record Status(int queueDepth, long queuedBytes, long busyNanos, Optional<String> failure) {}

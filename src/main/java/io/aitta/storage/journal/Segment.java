@@ -61,7 +61,7 @@ final class Segment implements Closeable {
 
     /** The end of the last durable frame. */
     private int length = HEADER_BYTES;
-    /** Where the last frame that {@link #scan} has found begins. */
+    /** The offset of the last frame that {@link #scan} found. */
     private int lastFrame = HEADER_BYTES;
 
     private volatile int fileBytes;

@@ -199,7 +199,7 @@ final class SegmentWriter implements AutoCloseable {
         group.forEach(write -> write.future.completeExceptionally(JournalException.writeFailed(failure)));
     }
 
-    /** Writes what is queued, then closes the log. Idempotent. */
+    /** Drains the queue, then closes the log. Idempotent. */
     @Override
     public synchronized void close() {
         if (closing) {

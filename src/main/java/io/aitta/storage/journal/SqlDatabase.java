@@ -5,7 +5,7 @@ import java.sql.SQLException;
 import java.util.function.Supplier;
 import slick.jdbc.JdbcProfile;
 
-/** What differs between the SQL databases of a journal. {@link SqlSource} lets one thread at a time use it. */
+/** The database-specific part of a SQL journal. {@link SqlSource} serializes access to it. */
 interface SqlDatabase {
     JdbcProfile profile();
 

@@ -17,7 +17,7 @@ final class Rows {
 
     private Rows() {}
 
-    /** @throws StoreException if the row is not what was written */
+    /** @throws StoreException if the row is corrupt */
     static <T> T parse(Parser<T> parser, byte[] row) {
         try {
             return parseAliased(parser, row);

@@ -95,7 +95,7 @@ final class SpanEstimate {
             long[] before;
             int tries = 0;
             do {
-                // Rows that go from memory to disk meanwhile would be counted twice or not at all.
+                // Rows that are flushed concurrently would be counted twice or not at all.
                 before = fileBytes;
                 inMemory = engine.approximateRowsInMemory(ranges);
                 fileBytes = engine.approximateFileBytes(ranges);

@@ -12,7 +12,7 @@ public record StoreSizing(long memoryBytes, long heapBytes, int cores) {
 
     private static final long MIN_BYTES = 64 << 20;
 
-    /** What is flushed has to fit into the disk's reserve. */
+    /** A memtable flush must fit into the disk reserve. */
     private static final long MAX_WRITE_BUFFER_BYTES = 256 << 20;
 
     public static StoreSizing ofThisMachine() {

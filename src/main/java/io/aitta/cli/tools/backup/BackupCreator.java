@@ -193,7 +193,7 @@ public final class BackupCreator {
         return progress.partition(copies.copy(table, partition, base, file));
     }
 
-    /** Waits until no thread writes any more, because the directory is unlocked next. */
+    /** Waits until all writer threads have stopped, because the directory is unlocked next. */
     private static void end(ExecutorService pool) {
         pool.shutdownNow();
         try {

@@ -71,7 +71,7 @@ public record Manifest(
                     files);
         }
 
-        /** The same table without a limit of its own for values. */
+        /** Returns a copy without the table's value size limit. */
         TableBackup withoutMaxValueBytes() {
             var unlimited = new Options(options.defaultTimeToLiveMillis(), options.defaultReadConsistency(), 0);
             return new TableBackup(name, epoch, partitions, replicas, unlimited, files);

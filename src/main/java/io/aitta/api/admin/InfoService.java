@@ -14,7 +14,7 @@ import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.Node;
-import io.aitta.proto.v1.Stages;
+import io.aitta.proto.v1.WriteStages;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -123,7 +123,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
             message.setPartition(slow.partition());
         }
         if (slow.stages() != null) {
-            message.setStages(Stages.newBuilder()
+            message.setStages(WriteStages.newBuilder()
                     .setQueueMillis(millis(slow.stages().queueNanos()))
                     .setJournalMillis(millis(slow.stages().journalNanos()))
                     .setReplicationMillis(millis(slow.stages().replicationNanos()))

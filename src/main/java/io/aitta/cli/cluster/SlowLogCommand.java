@@ -7,7 +7,7 @@ import io.aitta.cli.text.TextTable;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.SlowRequest;
-import io.aitta.proto.v1.Stages;
+import io.aitta.proto.v1.WriteStages;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -64,17 +64,17 @@ final class SlowLogCommand extends AdminCliCommand {
                 .column("TABLE", one -> one.getTable() + (one.hasPartition() ? "/" + one.getPartition() : ""))
                 .column("KEY", SlowRequest::getKey)
                 .column("MS", one -> millis(one.getMillis()))
-                .column("QUEUE", stage(Stages::getQueueMillis))
-                .column("JOURNAL", stage(Stages::getJournalMillis))
-                .column("REPLICATION", stage(Stages::getReplicationMillis))
-                .column("APPLY", stage(Stages::getApplyMillis))
+                .column("QUEUE", stage(WriteStages::getQueueMillis))
+                .column("JOURNAL", stage(WriteStages::getJournalMillis))
+                .column("REPLICATION", stage(WriteStages::getReplicationMillis))
+                .column("APPLY", stage(WriteStages::getApplyMillis))
                 .column("OUTCOME", SlowRequest::getOutcome)
                 .column("REQUEST", SlowRequest::getRequestId)
                 .of(requests);
     }
 
     /** Returns a cell that is empty if the stages of a request are not known. */
-    private static Function<SlowRequest, Object> stage(ToDoubleFunction<Stages> time) {
+    private static Function<SlowRequest, Object> stage(ToDoubleFunction<WriteStages> time) {
         return one -> one.hasStages() ? millis(time.applyAsDouble(one.getStages())) : "";
     }
 

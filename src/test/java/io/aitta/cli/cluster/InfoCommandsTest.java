@@ -13,9 +13,9 @@ import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.SlowRequest;
-import io.aitta.proto.v1.Stages;
 import io.aitta.proto.v1.TableStatus;
 import io.aitta.proto.v1.Traffic;
+import io.aitta.proto.v1.WriteStages;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -121,7 +121,9 @@ class InfoCommandsTest extends SingleNodeFixture {
                                 .setKey("k")
                                 .setMillis(123.45)
                                 .setOutcome("ok")
-                                .setStages(Stages.newBuilder().setQueueMillis(1).setJournalMillis(99.96))
+                                .setStages(WriteStages.newBuilder()
+                                        .setQueueMillis(1)
+                                        .setJournalMillis(99.96))
                                 .setRequestId("r-1"))
                         .addRequests(SlowRequest.newBuilder()
                                 .setWallTimeMillis(1_700_000_000_000L)

@@ -2,13 +2,13 @@ package io.aitta.storage.rocksdb;
 
 import static io.aitta.storage.rocksdb.Writes.apply;
 import static io.aitta.storage.rocksdb.Writes.chunks;
-import static io.aitta.storage.rocksdb.Writes.transferSnapshot;
 import static io.aitta.storage.rocksdb.Writes.delete;
 import static io.aitta.storage.rocksdb.Writes.open;
 import static io.aitta.storage.rocksdb.Writes.read;
 import static io.aitta.storage.rocksdb.Writes.rows;
 import static io.aitta.storage.rocksdb.Writes.set;
 import static io.aitta.storage.rocksdb.Writes.stamp;
+import static io.aitta.storage.rocksdb.Writes.transferSnapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 

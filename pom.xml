@@ -59,6 +59,7 @@
     <kubernetes.model.version>7.3.1</kubernetes.model.version>
     <jedis.version>7.5.3</jedis.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
+    <jetcd.version>0.8.3</jetcd.version>
   </properties>
 
   <dependencyManagement>
@@ -201,6 +202,11 @@
       </exclusions>
     </dependency>
     <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>${lettuce.version}</version><scope>test</scope></dependency>
+    <!-- etcd's gRPC stubs, for deploy/compare. The rest of jetcd needs Vert.x, and an older Netty than Lettuce does. -->
+    <dependency>
+      <groupId>io.etcd</groupId><artifactId>jetcd-grpc</artifactId><version>${jetcd.version}</version><scope>test</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
     <!-- The shapes of Kubernetes' objects, for the tests of deploy/. -->
     <dependency><groupId>com.fasterxml.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.fabric8</groupId><artifactId>kubernetes-model-core</artifactId><version>${kubernetes.model.version}</version><scope>test</scope></dependency>

@@ -23,7 +23,8 @@
     <fileSet><directory>docs</directory></fileSet>
     <fileSet>
       <directory>deploy</directory>
-      <excludes><exclude>rolling-restart</exclude><exclude>docker/healthcheck</exclude></excludes>
+      <!-- compare needs the source tree. -->
+      <excludes><exclude>compare</exclude><exclude>rolling-restart</exclude><exclude>docker/healthcheck</exclude></excludes>
     </fileSet>
     <fileSet>
       <directory>deploy</directory>

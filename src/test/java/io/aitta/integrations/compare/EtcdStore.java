@@ -1,0 +1,109 @@
+package io.aitta.integrations.compare;
+
+import com.google.common.util.concurrent.Futures;
+import com.google.common.util.concurrent.ListenableFuture;
+import com.google.protobuf.ByteString;
+import io.aitta.cli.node.NodePlan;
+import io.aitta.client.ReadOutcome;
+import io.aitta.client.VersionedValue;
+import io.aitta.client.WriteOutcome;
+import io.etcd.jetcd.api.KVGrpc;
+import io.etcd.jetcd.api.MaintenanceGrpc;
+import io.etcd.jetcd.api.PutRequest;
+import io.etcd.jetcd.api.RangeRequest;
+import io.etcd.jetcd.api.RangeResponse;
+import io.etcd.jetcd.api.RequestOp;
+import io.etcd.jetcd.api.StatusRequest;
+import io.etcd.jetcd.api.StatusResponse;
+import io.etcd.jetcd.api.TxnRequest;
+import io.grpc.ManagedChannel;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+
+/** Drives one member of etcd through its generated gRPC stubs. Reads are linearizable, and a batch is a transaction. */
+final class EtcdStore implements PlainStore {
+    private final ManagedChannel channel;
+    private final KVGrpc.KVFutureStub kv;
+
+    EtcdStore(int port) {
+        channel = NettyChannelBuilder.forAddress(NodePlan.HOST, port)
+                .usePlaintext()
+                .directExecutor()
+                .build();
+        kv = KVGrpc.newFutureStub(channel);
+    }
+
+    StatusResponse status() {
+        return MaintenanceGrpc.newBlockingStub(channel)
+                .withDeadlineAfter(30, TimeUnit.SECONDS)
+                .status(StatusRequest.getDefaultInstance());
+    }
+
+    @Override
+    public CompletionStage<Optional<VersionedValue>> get(ByteString key) {
+        return stage(kv.range(range(key))).thenApply(EtcdStore::value);
+    }
+
+    @Override
+    public CompletionStage<?> set(ByteString key, ByteString value) {
+        return stage(kv.put(put(key, value)));
+    }
+
+    @Override
+    public CompletionStage<List<ReadOutcome>> multiGet(List<ByteString> keys) {
+        var txn = TxnRequest.newBuilder();
+        keys.forEach(key -> txn.addSuccess(RequestOp.newBuilder().setRequestRange(range(key))));
+        return stage(kv.txn(txn.build())).thenApply(response -> response.getResponsesList().stream()
+                .map(one -> PlainStore.outcome(value(one.getResponseRange())))
+                .toList());
+    }
+
+    @Override
+    public CompletionStage<List<WriteOutcome>> multiSet(List<Map.Entry<ByteString, ByteString>> entries) {
+        // etcd rejects a transaction that writes a key twice.
+        var latest = new HashMap<ByteString, ByteString>();
+        entries.forEach(entry -> latest.put(entry.getKey(), entry.getValue()));
+        var txn = TxnRequest.newBuilder();
+        latest.forEach((key, value) -> txn.addSuccess(RequestOp.newBuilder().setRequestPut(put(key, value))));
+        return stage(kv.txn(txn.build())).thenApply(response -> PlainStore.written(entries.size()));
+    }
+
+    @Override
+    public void close() {
+        channel.shutdownNow();
+    }
+
+    private static RangeRequest range(ByteString key) {
+        return RangeRequest.newBuilder().setKey(key).build();
+    }
+
+    private static PutRequest put(ByteString key, ByteString value) {
+        return PutRequest.newBuilder().setKey(key).setValue(value).build();
+    }
+
+    private static Optional<VersionedValue> value(RangeResponse response) {
+        return response.getKvsCount() == 0
+                ? Optional.empty()
+                : Optional.of(new VersionedValue(response.getKvs(0).getValue(), VERSION));
+    }
+
+    private static <T> CompletionStage<T> stage(ListenableFuture<T> call) {
+        var stage = new CompletableFuture<T>();
+        Runnable complete = () -> {
+            try {
+                stage.complete(Futures.getDone(call));
+            } catch (ExecutionException e) {
+                stage.completeExceptionally(e.getCause());
+            }
+        };
+        call.addListener(complete, Runnable::run);
+        return stage;
+    }
+}

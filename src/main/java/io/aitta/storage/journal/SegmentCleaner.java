@@ -14,7 +14,8 @@ import org.slf4j.LoggerFactory;
  * records are appended to the log again. That happens if they are few, or if the log is more than half garbage; so
  * the log stays within twice its live data, or within {@code compact-above}.
  *
- * <p>It works in small steps on the writer's thread, between group commits.
+ * <p>It works in small steps on the writer's thread, between group commits. It waits while the disk has no space for
+ * all live records of the segment: copying a part would free nothing, and fail the writes of all replicas.
  */
 final class SegmentCleaner {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentCleaner.class);
@@ -66,7 +67,7 @@ final class SegmentCleaner {
             return true;
         }
         boolean isDue = isSealed && oldest.liveBytes <= oldest.length() / SPARSE || hasTooMuchGarbage();
-        if (!isDue || System.nanoTime() - pausedUntil < 0) {
+        if (!isDue || System.nanoTime() - pausedUntil < 0 || !log.hasSpaceFor(oldest.liveBytes)) {
             isSpaceLow = false;
             return false;
         }

@@ -241,6 +241,11 @@ final class SegmentLog implements BinlogReader {
         isIndexBehind = false;
     }
 
+    /** Whether the disk has space for records of this size, and for the preallocation after them. */
+    boolean hasSpaceFor(int recordBytes) {
+        return directory.toFile().getUsableSpace() > recordBytes + 2L * PREALLOCATED_BYTES;
+    }
+
     /** How long the fsync of the last {@link #append} took. */
     long syncNanos() {
         return syncNanos;

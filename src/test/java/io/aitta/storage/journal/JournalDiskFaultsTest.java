@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.typesafe.config.Config;
 import io.aitta.LoopDisk;
+import io.aitta.storage.journal.SegmentRecord.Kind;
 import io.aitta.storage.rocksdb.Corruption;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -15,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -122,6 +126,40 @@ class JournalDiskFaultsTest {
         try (var journal = Rig.open(config(backend))) {
             write(journal, 300);
             assertThat(lostRows(journal)).isEmpty();
+        }
+    }
+
+    @Test
+    void theCleanerDoesNotTakeTheLastFreeSpace() throws IOException {
+        try (var log = openSegments()) {
+            append(log, "idle", 30);
+            append(log, "dropped", 40);
+            log.append(List.of(SegmentRecord.deletion(Kind.DROP, "dropped", 0)));
+            var cleaner = new SegmentCleaner(log, Rig.settings(directory, "compact-above = 1"), new Corruption());
+
+            disk.leaveFree(8 << 20);
+            clean(cleaner);
+            append(log, ID, 1);
+
+            disk.releaseSpace();
+            clean(cleaner);
+            assertThat(log.bytes()).isLessThanOrEqualTo(2 * log.liveBytes());
+        }
+    }
+
+    private SegmentLog openSegments() {
+        return SegmentLog.open(Segment.Disk.REAL, disk.path(), 16 << 20);
+    }
+
+    private static void append(SegmentLog log, String id, int rows) throws IOException {
+        for (int row = 1; row <= rows; row++) {
+            log.append(List.of(new SegmentRecord(Kind.EVENT, id, Rig.row(row, new byte[LARGE_ROW_BYTES]))));
+        }
+    }
+
+    private static void clean(SegmentCleaner cleaner) throws IOException {
+        while (cleaner.step(0)) {
+            // The next step.
         }
     }
 

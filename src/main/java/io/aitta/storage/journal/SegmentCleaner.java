@@ -60,7 +60,7 @@ final class SegmentCleaner {
     boolean step(long nanos) throws IOException {
         var oldest = log.oldest();
         boolean isSealed = oldest != log.active();
-        if (isSealed && oldest.liveBytes == 0) {
+        if (log.isOldestDead()) {
             log.deleteOldest();
             source = null;
             locations = null;

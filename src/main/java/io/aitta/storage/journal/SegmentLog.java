@@ -205,6 +205,10 @@ final class SegmentLog implements BinlogReader {
                 Files.delete(pathOf(number));
             }
         }
+        // The cleaner does not run before the probe has succeeded, which may need this space.
+        while (isOldestDead()) {
+            deleteOldest();
+        }
         try {
             active.preallocate(active.length() + Math.min(PROBE_BYTES, segmentBytes));
             active.sync();
@@ -269,7 +273,12 @@ final class SegmentLog implements BinlogReader {
         active = next;
     }
 
-    /** Deletes the oldest segment, which must have no live records and must not be the active one. */
+    /** Whether the oldest segment has no live records, and will get none. */
+    boolean isOldestDead() {
+        return oldest != active && oldest.liveBytes == 0;
+    }
+
+    /** Deletes the oldest segment, which must be {@link #isOldestDead dead}. */
     void deleteOldest() throws IOException {
         var dead = oldest;
         writeManifest(segment(dead.number + 1), active);

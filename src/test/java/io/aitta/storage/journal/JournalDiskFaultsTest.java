@@ -147,6 +147,19 @@ class JournalDiskFaultsTest {
         }
     }
 
+    @Test
+    void segmentsWithoutLiveRecordsDoNotKeepTheDiskFull() throws IOException {
+        try (var log = openSegments()) {
+            append(log, "dropped", 40);
+            append(log, ID, 1);
+            log.append(List.of(SegmentRecord.deletion(Kind.DROP, "dropped", 0)));
+        }
+        disk.leaveFree(1 << 20);
+        try (var log = openSegments()) {
+            assertThat(log.persistenceIds()).containsExactly(ID);
+        }
+    }
+
     private SegmentLog openSegments() {
         return SegmentLog.open(Segment.Disk.REAL, disk.path(), 16 << 20);
     }

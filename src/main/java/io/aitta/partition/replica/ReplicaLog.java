@@ -18,6 +18,7 @@ import io.aitta.storage.journal.BinlogCodec;
 import io.aitta.storage.journal.BinlogState;
 import io.aitta.storage.journal.EventRow;
 import io.aitta.storage.rocksdb.Corruption;
+import io.aitta.storage.rocksdb.DiskSpace;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -80,6 +81,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** A part of the history of the snapshot that is being fetched. The fetcher is told when it is durable. */
     record KeepHistory(ActorRef<SnapshotFetcher.Command> by, BinlogEvent.HistoryFetched part) implements Command {}
+
+    /** The history that stays on a nearly full disk, so that watchers that keep up are not affected. */
+    private static final long MIN_KEEP_BYTES = 1 << 20;
 
     /** Sent by the timer. */
     private static final Decide WAKE_UP = new Decide(new Input.WakeUp());
@@ -654,7 +658,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var trimmed = state.history()
                 .trim(
                         LogIndex.min(flushed.index(), new LogIndex(local.appliedIndex())),
-                        replicaContext.limits().keepBytes(),
+                        keepBytes(state),
                         replicaContext.limits().keepAge(),
                         local.nowMillis());
         if (trimmed.isEmpty()) {
@@ -668,6 +672,16 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         ready.events().add(trimmed.get());
         return handleReady(ready, state, false, () -> {});
+    }
+
+    /** While the disk is nearly full, each checkpoint halves a table's history: deleting keys would not shorten it. */
+    private long keepBytes(BinlogState state) {
+        long configured = replicaContext.limits().keepBytes();
+        boolean mustShrink = replicaContext.replicas().disks().of(replicaContext.self()) != DiskSpace.ENOUGH
+                && replicaContext.binlogs().isOnLocalDisk()
+                && !id.equals(PartitionId.META);
+        long half = state.history().bytes() / 2;
+        return mustShrink ? Math.min(configured, Math.max(MIN_KEEP_BYTES, half)) : configured;
     }
 
     @Override

@@ -40,6 +40,11 @@ public class Binlogs {
         return journal.readers().submit(() -> reader.events(persistenceId, fromSequence, toSequence, maxBytes));
     }
 
+    /** False if the binlogs are on a database server, so that purging them frees no space on this node. */
+    public boolean isOnLocalDisk() {
+        return !journal.sql().isRemote();
+    }
+
     /** The size of the whole journal in bytes. In a database that nodes share, it is the size of all their journals. */
     public CompletionStage<Long> databaseBytes() {
         return journal.readers().submit(() -> {

@@ -39,6 +39,11 @@ public final class History {
         return chunks.isEmpty() ? Long.MAX_VALUE : chunks.firstKey() - 1;
     }
 
+    /** The size of the retained entries. */
+    public synchronized long bytes() {
+        return chunks.values().stream().mapToLong(HistoryChunk::getBytes).sum();
+    }
+
     /**
      * The part of a chunk that has the oldest retained entries after {@code after}, up to the entry {@code lastIndex}.
      *
@@ -86,7 +91,7 @@ public final class History {
      */
     public synchronized Optional<BinlogEvent.HistoryTrimmed> trim(
             LogIndex limit, long keepBytes, Duration keepAge, long nowMillis) {
-        long bytes = chunks.values().stream().mapToLong(HistoryChunk::getBytes).sum();
+        long bytes = bytes();
         int count = chunks.size();
         long to = 0;
         for (var chunk : chunks.values()) {

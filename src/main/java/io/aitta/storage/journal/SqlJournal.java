@@ -72,6 +72,10 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         thread.start();
     }
 
+    boolean isRemote() {
+        return database instanceof PostgresDatabase;
+    }
+
     // ---- for the plugins ----------------------------------------------------------------------------------------
 
     @Override

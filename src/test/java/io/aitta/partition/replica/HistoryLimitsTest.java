@@ -1,0 +1,67 @@
+package io.aitta.partition.replica;
+
+import static io.aitta.partition.replica.Statuses.N1;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.kv.Operations;
+import io.aitta.raft.Input;
+import io.aitta.raft.LogIndex;
+import io.aitta.raft.Term;
+import io.aitta.storage.rocksdb.DiskSpace;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The history that a binlog retains for watches and backups must not exhaust a node's disk or memory. */
+@Tag("slow")
+class HistoryLimitsTest extends LiveGroup {
+    private static final int MIB = 1 << 20;
+    private static final int VALUE_BYTES = 256 << 10;
+
+    private LiveNode n1;
+
+    /** Leaves one value in the store, and 12 MiB of history. */
+    @BeforeEach
+    void fill() {
+        start(N1);
+        n1 = nodes.get(0);
+        for (int i = 0; i < 48; i++) {
+            n1.write(P, "k", new byte[VALUE_BYTES]);
+        }
+        checkpoint();
+    }
+
+    @Test
+    void aNearlyFullDiskGetsBackAsMuchOfTheHistoryAsItNeeds() {
+        checkpointWith(DiskSpace.LOW);
+        checkpointWith(DiskSpace.ENOUGH);
+        assertThat(binlogBytes(n1)).isBetween(6 * MIB, 7 * MIB);
+
+        for (int i = 0; i < 6; i++) {
+            checkpointWith(DiskSpace.LOW);
+        }
+        assertThat(binlogBytes(n1)).isBetween(MIB, 2 * MIB);
+    }
+
+    private void checkpointWith(DiskSpace space) {
+        n1.replicas.disks().heard(N1, space);
+        checkpoint();
+    }
+
+    private void checkpoint() {
+        var replica = n1.replicas.get(P);
+        var applied = replica.store().applyState();
+        n1.store.flush();
+        replica.decide(
+                new Input.StoreFlushed(new LogIndex(applied.getAppliedIndex()), new Term(applied.getAppliedTerm())));
+        // This write follows the checkpoint and its purge, and a full disk accepts it.
+        n1.write(P, Operations.removeExpired(1));
+    }
+
+    private static int binlogBytes(LiveNode node) {
+        var rows = node.journal.binlogs().read(ReplicaLog.persistenceId(node.id, P), 0, Long.MAX_VALUE, Long.MAX_VALUE);
+        return rows.toCompletableFuture().join().stream()
+                .mapToInt(row -> row.payload().length)
+                .sum();
+    }
+}

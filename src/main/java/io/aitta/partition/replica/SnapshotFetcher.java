@@ -177,8 +177,9 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
     }
 
     private Behavior<Command> onHistory(byte[] event) {
-        if (!limits.mayContinue(bytes + event.length, bytes + event.length, local.nowNanos())) {
-            return abort("the disk of this node is nearly full");
+        if (!limits.hasSpaceFor(bytes + event.length)) {
+            getContext().getLog().warn("The disk is nearly full, so the snapshot of {} comes without its history", id);
+            return deliver();
         }
         BinlogEvent.HistoryFetched part;
         try {

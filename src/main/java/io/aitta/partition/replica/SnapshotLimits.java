@@ -65,12 +65,16 @@ public final class SnapshotLimits {
      * @param total the estimated size of the snapshot in bytes
      */
     boolean mayContinue(long fetched, long total, long nowNanos) {
-        long bytes = Math.min(fetched, 2 * Math.abs(total - fetched));
-        boolean hasSpace = space.test(bytes * (maxSnapshots - fetches.availablePermits()));
+        boolean hasSpace = hasSpaceFor(Math.min(fetched, 2 * Math.abs(total - fetched)));
         if (!hasSpace) {
             pausedUntilNanos = nowNanos + PAUSE_WITHOUT_SPACE.toNanos();
         }
         return hasSpace;
+    }
+
+    /** Whether each fetch in progress may use this many bytes of the disk. */
+    boolean hasSpaceFor(long bytes) {
+        return space.test(bytes * (maxSnapshots - fetches.availablePermits()));
     }
 
     /** Whether no fetch should begin, because one recently ran out of space. */

@@ -1,13 +1,16 @@
 package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.Statuses.N1;
+import static io.aitta.partition.replica.Statuses.N2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.kv.Operations;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.DiskSpace;
+import java.util.function.LongPredicate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -41,6 +44,26 @@ class HistoryLimitsTest extends LiveGroup {
             checkpointWith(DiskSpace.LOW);
         }
         assertThat(binlogBytes(n1)).isBetween(MIB, 2 * MIB);
+    }
+
+    @Test
+    void aSnapshotIsInstalledWithoutAHistoryThatDoesNotFit() {
+        var n2 = node("n2", dir.resolve("n2"));
+        transferSnapshot(n2, bytes -> bytes <= 2 * MIB);
+        assertThat(n2.read(P, "k", ReadLevel.EVENTUAL)).hasSize(VALUE_BYTES);
+        assertThat(binlogBytes(n2)).isLessThan(3 * MIB);
+        n2.await("the fetched part is purged", () -> binlogBytes(n2) < VALUE_BYTES);
+    }
+
+    /** @param hasSpace called for each chunk that arrives */
+    private void transferSnapshot(LiveNode n2, LongPredicate hasSpace) {
+        n2.replicaContext.snapshotLimits().limitBy(hasSpace);
+        n1.await("the nodes know each other", () -> n1.health.isReachable(N2) && n2.health.isReachable(N1));
+        assignments.give(P, N1, N2);
+        n2.review();
+        n1.replicas.get(P).decide(new Input.ChangeMembership(new Input.Change.AddLearner(N2)));
+        n2.await("a replica", () -> n2.replicas.get(P) != null);
+        n2.await("installed", () -> n2.replicas.get(P).appliedIndex() > 0);
     }
 
     private void checkpointWith(DiskSpace space) {

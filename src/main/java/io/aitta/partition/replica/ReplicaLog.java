@@ -85,6 +85,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** The history that stays on a nearly full disk, so that watchers that keep up are not affected. */
     private static final long MIN_KEEP_BYTES = 1 << 20;
 
+    /** Pekko replays all rows since the last checkpoint without backpressure, and a history may exceed the heap. */
+    private static final int FETCHED_ROWS_PER_CHECKPOINT = 16;
+
     /** Sent by the timer. */
     private static final Decide WAKE_UP = new Decide(new Input.WakeUp());
 
@@ -688,7 +691,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     public boolean shouldSnapshot(BinlogState state, BinlogEvent event, long sequenceNumber) {
         return event instanceof BinlogEvent.CheckpointTaken
                 || event instanceof BinlogEvent.SnapshotInstalled
-                || event instanceof BinlogEvent.HistoryTrimmed;
+                || event instanceof BinlogEvent.HistoryTrimmed
+                || event instanceof BinlogEvent.HistoryFetched && sequenceNumber % FETCHED_ROWS_PER_CHECKPOINT == 0;
     }
 
     /** Removes the binlog's rows before a durable checkpoint. */

@@ -9,7 +9,9 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
+import io.aitta.storage.journal.Replays;
 import io.aitta.storage.rocksdb.DiskSpace;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongPredicate;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -53,6 +55,19 @@ class HistoryLimitsTest extends LiveGroup {
         assertThat(n2.read(P, "k", ReadLevel.EVENTUAL)).hasSize(VALUE_BYTES);
         assertThat(binlogBytes(n2)).isLessThan(3 * MIB);
         n2.await("the fetched part is purged", () -> binlogBytes(n2) < VALUE_BYTES);
+    }
+
+    @Test
+    void aRestartDuringASnapshotTransferWouldReplayLittleOfTheHistory() {
+        var n2 = node("n2", dir.resolve("n2"));
+        var longestReplay = new AtomicInteger();
+        transferSnapshot(n2, bytes -> {
+            longestReplay.accumulateAndGet(Replays.bytes(n2.journal, ReplicaLog.persistenceId(N2, P)), Math::max);
+            return true;
+        });
+        assertThat(longestReplay).hasValueBetween(VALUE_BYTES, 5 * MIB);
+        assertThat(n2.replicas.get(P).changes().keptAfter()).isZero();
+        assertThat(binlogBytes(n2)).isGreaterThan(12 * MIB);
     }
 
     /** @param hasSpace called for each chunk that arrives */

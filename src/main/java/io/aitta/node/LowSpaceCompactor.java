@@ -48,8 +48,9 @@ final class LowSpaceCompactor {
         try {
             storage.deleteSetAside();
             if (compacts) {
-                storage.store().compact();
+                // The store begins with a flush, which fails if there is too little space.
                 storage.journal().compact();
+                storage.store().compact();
             }
         } catch (RuntimeException e) {
             LOG.warn("Cannot free the disk space of deleted data yet: {}", e.getMessage());

@@ -4,6 +4,7 @@ import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.Await;
 import io.aitta.common.NodeId;
 import io.aitta.node.config.DataDirectory;
 import io.aitta.node.config.ResourceUnavailableException;
@@ -16,6 +17,7 @@ import io.aitta.storage.rocksdb.DiskSpace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -74,6 +76,30 @@ class NodeStorageTest {
                 Thread.sleep(10);
             }
             assertThat(aside).doesNotExist();
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void theJournalFreesSpaceEvenIfTheStoreCannotBeCompacted() throws IOException {
+        try (var directory = DataDirectory.open(dir, Optional.of(new NodeId("n1")))) {
+            open(directory).close();
+            OfflineJournal.write(dir.resolve("journal"), "dropped", 1, List.of(new byte[500_000]));
+            try (var storage = open(directory)) {
+                storage.journal()
+                        .binlogs()
+                        .drop("dropped")
+                        .toCompletableFuture()
+                        .join();
+                var segment = dir.resolve("journal/segments/0000000000000001.log");
+                assertThat(segment).exists();
+                storage.store().close();
+                var compactor = new LowSpaceCompactor(storage, 0);
+                Await.until("the segment is deleted", Duration.ofSeconds(15), () -> {
+                    compactor.onSpaceChecked(DiskSpace.LOW);
+                    return Files.notExists(segment);
+                });
+            }
         }
     }
 

@@ -48,6 +48,7 @@ import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.Checkpointer;
 import io.aitta.partition.replica.EssentialActors;
 import io.aitta.partition.replica.ExpirySweeper;
@@ -59,18 +60,15 @@ import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.ReplicaEntities;
 import io.aitta.partition.replica.ReplicaHost;
 import io.aitta.partition.replica.ReplicaSettings;
+import io.aitta.partition.replica.ScanSettings;
 import io.aitta.partition.replica.SnapshotLimits;
 import io.aitta.partition.replica.SnapshotServer;
 import io.aitta.partition.replica.StallDetector;
 import io.aitta.partition.replica.SweeperSettings;
-import io.aitta.partition.routing.LocalScans;
 import io.aitta.partition.routing.PartitionRouter;
-import io.aitta.partition.routing.ScanServer;
-import io.aitta.partition.routing.ScanSettings;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.partition.transport.PeerConnections;
-import io.aitta.partition.watch.ChangeRouter;
-import io.aitta.partition.watch.ChangeServer;
+import io.aitta.partition.watch.ChangeTails;
 import io.aitta.storage.journal.Journal;
 import io.aitta.storage.rocksdb.DiskMonitor;
 import java.io.IOException;
@@ -155,15 +153,12 @@ final class Node implements AutoCloseable {
     private record RoutingParts(
             ReplicaEntities entities,
             NodeRpcClient calls,
-            LocalScans scans,
+            BulkReads bulkReads,
             PartitionRouter router,
             TopologyMessageCache messages) {}
 
     private record ReplicaServices(
-            ActorRef<ReplicaHost.Command> host,
-            ActorRef<ChangeServer.Command> changes,
-            AdmissionControl admission,
-            StorageGauges gauges) {}
+            ActorRef<ReplicaHost.Command> host, AdmissionControl admission, StorageGauges gauges) {}
 
     private record Servers(GrpcServer grpc, Optional<RedisServer> redis, HttpServer http) {}
 
@@ -285,15 +280,15 @@ final class Node implements AutoCloseable {
         var entities = new ReplicaEntities(system, monitor);
         var calls = new NodeRpcClient(self, monitor, system);
         replicas.onLost(calls::lost);
-        var scans = LocalScans.create(self, replicas, ScanSettings.read(settings), system);
-        var router = new PartitionRouter(self, replicas, placements, entities, scans, calls);
+        var bulkReads = new BulkReads(replicas, ScanSettings.read(settings), system);
+        var router = new PartitionRouter(self, replicas, placements, entities, bulkReads, calls);
         var messages = opened(new TopologyMessageCache(view, monitor, addresses.forgotten()));
         router.setResponseHandler(EssentialActors.start(
                 system,
                 router.behavior(),
                 "partition-router",
                 Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER)));
-        return new RoutingParts(entities, calls, scans, router, messages);
+        return new RoutingParts(entities, calls, bulkReads, router, messages);
     }
 
     /** Starts the Raft transport, and returns it with everything else that a replica needs. */
@@ -307,6 +302,7 @@ final class Node implements AutoCloseable {
                 storage.store(),
                 storage.journal().binlogs(),
                 replicas,
+                routing.bulkReads(),
                 monitor,
                 routing.calls(),
                 placements,
@@ -343,7 +339,6 @@ final class Node implements AutoCloseable {
         var store = storage.store();
         var snapshotLimits = sections.snapshotLimits();
         spawn(SnapshotServer.create(replicas, snapshotLimits), SnapshotServer.NAME);
-        spawn(ScanServer.create(routing.scans()), ScanServer.NAME);
         var admission = new AdmissionControl(settings.limits());
         var gauges = new StorageGauges(store, directory.path(), admission);
         spawn(
@@ -366,10 +361,8 @@ final class Node implements AutoCloseable {
         replicas.pacer().start(system, store);
         spawn(ExpirySweeper.create(replicas, routing.router(), sections.sweeper()), "expiry-sweeper");
         var host = spawn(ReplicaHost.create(context, routing.entities()), "replica-host");
-        var changes = spawn(ChangeServer.create(self, replicas, routing.calls(), placements), ChangeServer.NAME);
-        opened(view.subscribe(topology -> changes.tell(ChangeServer.Review.INSTANCE)));
         opened(view.subscribeOnDisk(topology -> host.tell(ReplicaHost.Review.INSTANCE)));
-        return new ReplicaServices(host, changes, admission, gauges);
+        return new ReplicaServices(host, admission, gauges);
     }
 
     /** Opens the gRPC, Redis and HTTP ports. */
@@ -395,7 +388,11 @@ final class Node implements AutoCloseable {
                 security.protection(),
                 new GrpcServer.Services(
                         router,
-                        new ChangeRouter(services.changes()),
+                        new ChangeTails(
+                                router,
+                                placements,
+                                system.dispatchers()
+                                        .lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER))),
                         routing,
                         admin,
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),

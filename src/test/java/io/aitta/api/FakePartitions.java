@@ -2,12 +2,12 @@ package io.aitta.api;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.MemoryState;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.Query;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisReply;
@@ -122,8 +122,8 @@ public final class FakePartitions implements PartitionAccess {
 
     @Override
     public CompletionStage<ChangesReply> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
-        return scans.changes(afterIndex, snapshot);
+            PartitionId partition, Query.Changes query, ReadLevel level, long deadlineNanos) {
+        return scans.changes(query.after());
     }
 
     @Override
@@ -175,7 +175,7 @@ public final class FakePartitions implements PartitionAccess {
             var outcomes = gets.stream().map(get -> stored.get(get, now)).toList();
             outcomes.forEach(outcome ->
                     valueBytesRead.addAndGet(outcome.getValue().getValue().size() + bulkBytes(outcome.getRedis())));
-            return new GetReply.Found(outcomes, index, new NodeId("n1"));
+            return new GetReply.Found(outcomes, index);
         }
 
         synchronized Map<ByteString, StoredValue> copy() {

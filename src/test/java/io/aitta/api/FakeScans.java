@@ -53,6 +53,8 @@ public final class FakeScans {
     public long changesAfter;
 
     public boolean forgetsAfterFirstPage;
+
+    public volatile long termsAfterFirstPage;
     public int changesAsked;
     public long term = 2;
 
@@ -153,26 +155,20 @@ public final class FakeScans {
                 new CountReply.Counted(new ReplicaStore.Estimate(keys, 10 * keys, true), 7));
     }
 
-    /** Returns the changes up to log index 7, one entry per page. */
-    public synchronized CompletionStage<ChangesReply> changes(long afterIndex, String snapshot) {
-        changesAsked++;
-        if (afterIndex < changesAfter || forgetsAfterFirstPage && !snapshot.isEmpty()) {
-            return CompletableFuture.completedFuture(new ChangesReply.Forgotten());
+    /** Returns the changes up to log index 7, one entry per page. The page with entry 7 also has all later ones. */
+    public synchronized CompletionStage<ChangesReply> changes(long afterIndex) {
+        boolean isFirst = changesAsked++ == 0;
+        if (afterIndex < changesAfter || forgetsAfterFirstPage && !isFirst) {
+            return CompletableFuture.completedFuture(new ChangesReply.Kept(afterIndex + 1, 7));
         }
-        var entry = changed.ceilingEntry(afterIndex + 1);
-        boolean more = entry != null && entry.getKey() < 7;
-        String at = snapshot.isEmpty() ? "n1/" + ++last : snapshot;
-        if (more) {
-            snapshots.add(at);
-        } else {
-            snapshots.remove(at);
-        }
-        var entries = entry == null
-                ? List.<ChangeLog.Changed>of()
-                : List.of(new ChangeLog.Changed(entry.getKey(), entry.getValue()));
-        long to = more ? entry.getKey() : Math.max(afterIndex, 7);
-        return CompletableFuture.completedFuture(
-                new ChangesReply.Page(new ChangeLog.Changes(entries, to), more ? at : "", 7, term, 1_000));
+        long index = isFirst || changed.isEmpty() ? 7 : Math.max(7, changed.lastKey());
+        Long next = changed.higherKey(afterIndex);
+        long to = next != null && next < 7 ? next : Math.max(afterIndex, index);
+        var entries = changed.subMap(afterIndex, false, to, true).entrySet().stream()
+                .map(entry -> new ChangeLog.Changed(entry.getKey(), entry.getValue()))
+                .toList();
+        return CompletableFuture.completedFuture(new ChangesReply.Page(
+                new ChangeLog.Changes(entries, to), index, isFirst ? term : term + termsAfterFirstPage, 1_000));
     }
 
     private TreeMap<ByteString, Value> rows(int partition) {

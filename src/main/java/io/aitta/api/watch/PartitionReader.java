@@ -11,6 +11,7 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
+import io.aitta.partition.replica.Query;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
@@ -28,9 +29,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Reads one partition for a backup, from a snapshot that is taken at the first request. The snapshot has all writes
+ * Reads one partition for a backup, as of the log index that the first request finds. That includes all writes
  * that were acknowledged before. With an earlier position it reads only the changes since then. If some of these are no
- * longer kept, or the position belongs to another history, it scans the whole partition, from a new snapshot.
+ * longer kept, or the position belongs to another history, it scans the whole partition, from one snapshot.
  * If they are removed during the read, it fails with SCAN_EXPIRED.
  *
  * <p>The caller asks for one record at a time. Any thread may call {@link #close}.
@@ -112,12 +113,16 @@ final class PartitionReader {
             return scanInstead();
         }
         return partitions
-                .changes(partition, after, RECORD_BYTES, snapshot, System.nanoTime() + recordNanos)
+                .changes(
+                        partition,
+                        new Query.Changes(after, KeySpan.ALL, RECORD_BYTES, false),
+                        ReadLevel.STRONG,
+                        System.nanoTime() + recordNanos)
                 .thenCompose(reply -> {
                     if (reply instanceof Rejection rejected) {
                         throw ApiException.of(rejected);
                     }
-                    if (reply instanceof ChangesReply.Forgotten && position != null) {
+                    if (position != null && !continues(reply)) {
                         // Some changes were sent already, so the client must begin again. It then gets all data.
                         throw ApiException.of(new Rejection(
                                 ErrorReason.SCAN_EXPIRED,
@@ -129,28 +134,34 @@ final class PartitionReader {
                 });
     }
 
+    /** Whether a later page is of the same log as the first. It may come from another primary. */
+    private boolean continues(ChangesReply reply) {
+        return reply instanceof ChangesReply.Page page
+                && page.index() >= position.getIndex()
+                && !new Term(position.getTerm()).isOfEarlierRecoveryEpochThan(new Term(page.term()));
+    }
+
     /** @return false if the earlier position belongs to another history, so that its changes mean nothing */
     private boolean takeChanges(ChangesReply.Page page) {
-        keepSnapshot(page.snapshot());
         if (position == null) {
             setPosition(page.index(), page.term(), page.timestampMillis());
             if (!isOfThisHistory(earlier.get())) {
-                releaseSnapshot();
                 return false;
             }
             begin(earlier.get().getIndex());
         }
-        checkSnapshot(page.index());
-        if (!page.changes().entries().isEmpty()) {
-            for (var response :
-                    WatchEvents.responses(partition.partition(), page.changes().entries())) {
+        var entries = page.changes().entries().stream()
+                .filter(entry -> entry.index() <= position.getIndex())
+                .toList();
+        if (!entries.isEmpty()) {
+            for (var response : WatchEvents.responses(partition.partition(), entries)) {
                 add(response.getEventsList());
             }
         }
         index = page.changes().lookedAtTo();
         if (index >= position.getIndex()) {
             end();
-        } else if (page.changes().entries().isEmpty()) {
+        } else if (entries.isEmpty()) {
             // An empty record shows the client that the read is still in progress.
             add(List.of());
         }

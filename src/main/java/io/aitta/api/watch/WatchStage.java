@@ -251,7 +251,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
             } else {
                 watch.news = news;
                 ready.add(watch);
-                long bytes = bytes(news);
+                long bytes = news.bytes();
                 readyBytes += bytes;
                 memory.add(bytes);
                 if (readyBytes >= READ_AHEAD_BYTES) {
@@ -263,12 +263,6 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
             if (isAvailable(out)) {
                 proceed();
             }
-        }
-
-        private static long bytes(Changes news) {
-            return news.entries().stream()
-                    .mapToLong(entry -> entry.changes().getSerializedSize())
-                    .sum();
         }
 
         /** Sends changes if the client is ready for them, and requests more. */
@@ -297,7 +291,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         private void begin(PartitionWatch watch) {
             parts.addAll(WatchEvents.responses(watch.id.partition(), watch.news.entries()));
             watch.index = watch.news.lookedAtTo();
-            partsBytes = bytes(watch.news);
+            partsBytes = watch.news.bytes();
             readyBytes -= partsBytes;
             watch.news = null;
         }

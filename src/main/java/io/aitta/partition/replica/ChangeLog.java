@@ -32,7 +32,13 @@ public final class ChangeLog {
     private static final int ENTRY_MEMORY = 128;
 
     /** @param lookedAtTo the index up to which entries were searched, which is the {@code after} of the next call */
-    public record Changes(List<Changed> entries, long lookedAtTo) {}
+    public record Changes(List<Changed> entries, long lookedAtTo) {
+        public long bytes() {
+            return entries.stream()
+                    .mapToLong(entry -> entry.changes().getSerializedSize())
+                    .sum();
+        }
+    }
 
     /** The changes of one entry in the span. */
     public record Changed(long index, StoredChanges changes) {

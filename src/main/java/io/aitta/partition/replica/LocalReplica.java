@@ -187,10 +187,10 @@ public final class LocalReplica {
     }
 
     /**
-     * These listeners are called on the replica's thread when entries were applied, and when it stops getting them or
-     * terminates.
+     * These listeners are called when entries were applied, and when the replica stops getting them or terminates. They
+     * must not block.
      */
-    public List<Runnable> progressListeners() {
+    List<Runnable> progressListeners() {
         return progressListeners;
     }
 
@@ -265,7 +265,7 @@ public final class LocalReplica {
      * The level to check after a router has chosen this replica. The router has found no better one, so an eventual read
      * takes whatever was applied, even if the replica is not in its group.
      */
-    public ReadLevel asChosen(ReadLevel level) {
+    ReadLevel asChosen(ReadLevel level) {
         return ReadLevel.EVENTUAL.equals(level) && hasApplied() ? new ReadLevel.Session(0) : level;
     }
 
@@ -357,6 +357,9 @@ public final class LocalReplica {
     private boolean isFreshEnough(ReadLevel level) {
         if (level instanceof ReadLevel.Session session) {
             return session.index() <= appliedIndex() && hasApplied();
+        }
+        if (level instanceof ReadLevel.Live live) {
+            return live.index() <= appliedIndex() && hasApplied() && getsNewEntries();
         }
         return level instanceof ReadLevel.Eventual eventual
                 && isMember()

@@ -18,6 +18,7 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.Value;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
+import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -83,12 +84,21 @@ public final class MessageTypes extends SimpleModule {
         setMixInAnnotation(Replica.Request.class, Timed.class);
         setMixInAnnotation(Replica.Outcomes.class, Compact.class);
         setMixInAnnotation(Replica.Range.class, Compact.class);
-        for (var type : List.of(ReadLevel.class, ReplicaCommand.class, WriteReply.class)) {
+        for (var type :
+                List.of(ReadLevel.class, ReplicaCommand.class, WriteReply.class, Query.class, BulkReply.class)) {
             setMixInAnnotation(type, OneOfSeveral.class);
-            registerSubtypes(type.getPermittedSubclasses());
+            registerRecords(type);
         }
         addSerializer(ReplicaStore.Page.class, new PageSerializer());
         addDeserializer(ReplicaStore.Page.class, new PageDeserializer());
+    }
+
+    private void registerRecords(Class<?> type) {
+        if (type.isSealed()) {
+            List.of(type.getPermittedSubclasses()).forEach(this::registerRecords);
+        } else {
+            registerSubtypes(type);
+        }
     }
 
     private <T> void addBytes(Class<T> type, Function<T, byte[]> toBytes, Reader<T> reader) {

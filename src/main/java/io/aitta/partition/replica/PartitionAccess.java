@@ -6,7 +6,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
-import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -37,6 +36,9 @@ public interface PartitionAccess {
 
         /** @param maxStalenessMillis the read sees everything that was committed at least this long ago; 0: no limit */
         record Eventual(long maxStalenessMillis) implements ReadLevel {}
+
+        /** For watches: from any replica that has applied the log up to {@code index} and gets new entries, or the primary. */
+        record Live(long index) implements ReadLevel {}
     }
 
     /** When a write is acknowledged. */
@@ -79,9 +81,8 @@ public interface PartitionAccess {
          * One outcome for each get, in that order.
          *
          * @param index the replica had applied the log up to this index or less when it was read
-         * @param node the node of that replica
          */
-        record Found(List<GetOutcome> outcomes, long index, NodeId node) implements GetReply {
+        record Found(List<GetOutcome> outcomes, long index) implements GetReply {
             /** The value of the get at this position, from 0; empty if its key is missing. */
             public Optional<Value> value(int position) {
                 var outcome = outcomes.get(position);
@@ -187,9 +188,17 @@ public interface PartitionAccess {
             boolean keysOnly,
             String snapshot,
             boolean relaxed,
-            boolean everything) {}
+            boolean everything)
+            implements Query {
+        public ScanQuery withNewSnapshot() {
+            return new ScanQuery(span, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything);
+        }
+    }
 
-    sealed interface ScanReply extends CborMessage {
+    /** The response to a query that {@link BulkReads} serves. */
+    sealed interface BulkReply {}
+
+    sealed interface ScanReply extends BulkReply {
         /**
          * @param rows the rows; {@code next} is null at the end of the partition. The snapshot is then kept for a few seconds,
          *     so that the same page can be read again
@@ -205,35 +214,27 @@ public interface PartitionAccess {
     /** Reads a page of a scan. The read level only matters for the first page, because the others use the same snapshot. */
     CompletionStage<ScanReply> scan(PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos);
 
-    sealed interface ChangesReply extends CborMessage {
+    sealed interface ChangesReply extends BulkReply {
         /**
          * @param changes the changes; more follow if they were not searched up to {@code index}
-         * @param snapshot names the snapshot, for the next page
-         * @param index the log index of the snapshot
+         * @param index the index up to which the replica had applied the log
          * @param term the term of the entry at that index
-         * @param timestampMillis when the newest data in the snapshot was ordered, on the primary's clock
+         * @param timestampMillis when the newest data at that index was ordered, on the primary's clock
          */
-        record Page(ChangeLog.Changes changes, String snapshot, long index, long term, long timestampMillis)
-                implements ChangesReply {}
+        record Page(ChangeLog.Changes changes, long index, long term, long timestampMillis) implements ChangesReply {}
 
-        /** Some of the changes are no longer kept. */
-        record Forgotten() implements ChangesReply {}
+        /** Only the changes after {@code oldestAfter} and up to {@code index} are retained, not the requested ones. */
+        record Kept(long oldestAfter, long index) implements ChangesReply {}
     }
 
-    /**
-     * Reads the changes after a log index, up to a snapshot that was taken with a strong read.
-     *
-     * @param afterIndex at least 0
-     * @param maxBytes approximate maximum size; the changes of one entry are never divided
-     * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
-     */
+    /** Reads changes from a replica's binlog, for watches and incremental backups. */
     CompletionStage<ChangesReply> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos);
+            PartitionId partition, Query.Changes query, ReadLevel level, long deadlineNanos);
 
     /** Closes the snapshot of a scan early. This is optional, because unused snapshots are closed after a while. */
     default void release(PartitionId partition, String snapshot) {}
 
-    sealed interface CountReply extends CborMessage {
+    sealed interface CountReply extends BulkReply {
         record Counted(ReplicaStore.Estimate estimate, long index) implements CountReply {}
     }
 

@@ -1,6 +1,8 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.SizeLimits;
+import io.aitta.partition.replica.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -14,7 +16,6 @@ import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 
 /**
  * The reads that wait for a replica. Their number is limited. A read is served as soon as {@link LocalReplica} allows
@@ -29,6 +30,7 @@ final class ReadQueue {
     static final Duration SESSION_TIMEOUT = Duration.ofMillis(10);
 
     private final LocalReplica local;
+    private final ReplicaContext context;
     private final ReplicaLimits limits;
     /** Reads that wait for the lease, or for a primary to which they can be forwarded, in the order of their arrival. */
     private final ArrayDeque<Replica.Read> forPrimary = new ArrayDeque<>();
@@ -36,9 +38,10 @@ final class ReadQueue {
     private final PriorityQueue<Replica.Read> sessions =
             new PriorityQueue<>(Comparator.comparingLong(ReadQueue::sessionIndex));
 
-    ReadQueue(LocalReplica local, ReplicaLimits limits) {
+    ReadQueue(LocalReplica local, ReplicaContext context) {
         this.local = local;
-        this.limits = limits;
+        this.context = context;
+        this.limits = context.limits();
     }
 
     private static long sessionIndex(Replica.Read read) {
@@ -59,7 +62,7 @@ final class ReadQueue {
             read.reject(ErrorReason.DEADLINE_EXCEEDED, "the deadline passed before the read was begun");
             return;
         }
-        if (respond(read, () -> local.read(read.gets(), local.asChosen(read.level())))) {
+        if (respond(read, local.asChosen(read.level()))) {
             return;
         }
         int size = forPrimary.size() + sessions.size();
@@ -75,7 +78,7 @@ final class ReadQueue {
         long reached = local.appliedIndex();
         while (!sessions.isEmpty() && sessionIndex(sessions.peek()) <= reached) {
             var read = sessions.remove();
-            if (!respond(read, () -> local.read(read.gets(), read.level()))) {
+            if (!respond(read, read.level())) {
                 forPrimary.add(read);
             }
         }
@@ -90,7 +93,7 @@ final class ReadQueue {
         letSessionsWaitForPrimary();
         while (!forPrimary.isEmpty()) {
             var read = forPrimary.peekFirst();
-            if (!respond(read, () -> local.read(read.gets(), read.level()))) {
+            if (!respond(read, read.level())) {
                 return false;
             }
             forPrimary.removeFirst();
@@ -145,12 +148,14 @@ final class ReadQueue {
      * Serves a read if this replica may. If the store cannot read a value and no other replica can, only this read is
      * rejected. The replica keeps running, because it can still order writes and read other values.
      *
-     * @param reading reads the values; empty if this replica may not serve the read now
-     * @return whether the read was served or rejected
+     * @return whether the read was served, started or rejected
      */
-    private boolean respond(Replica.Read read, Supplier<Optional<LocalReplica.Reading>> reading) {
+    private boolean respond(Replica.Read read, ReadLevel level) {
         try {
-            var found = local.stalls.watch(reading);
+            if (!(read.query() instanceof Query.Keys keys)) {
+                return local.stalls.watch(() -> startBulk(read, level));
+            }
+            var found = local.stalls.watch(() -> local.read(keys.gets(), level));
             found.ifPresent(values -> send(read, values));
             return found.isPresent();
         } catch (StoreException failure) {
@@ -158,6 +163,35 @@ final class ReadQueue {
             read.reject(rejection.reason(), rejection.message());
             return true;
         }
+    }
+
+    /** The callbacks run on other threads, so they must not touch the queues. */
+    private boolean startBulk(Replica.Read read, ReadLevel level) {
+        long freshIndex = local.read(ReadLevel.STRONG, leased -> local.newestIndex(), unused -> {})
+                .orElse(0L);
+        Consumer<Optional<BulkReply>> then =
+                result -> result.ifPresentOrElse(reply -> send(read, freshIndex, reply), () -> requeue(read));
+        return context.bulkReads().tryStart(local, read.query(), level, read.deadlineNanos(), then);
+    }
+
+    /** Goes through the shard, because this replica may have stopped. */
+    private void requeue(Replica.Read read) {
+        if (read.hops() < Replica.MAX_HOPS) {
+            read.forward(context.refs().of(local.id(), local.node()));
+        } else {
+            read.reject(ErrorReason.NO_PRIMARY, "no replica of " + local.id() + " stayed fresh enough during the read");
+        }
+    }
+
+    private static void send(Replica.Read read, long freshIndex, BulkReply reply) {
+        // The changes of one entry may exceed a message's usual size, and cannot be split.
+        long bytes = reply instanceof ChangesReply.Page page ? page.changes().bytes() : 0;
+        boolean fits = bytes <= read.maxBytes() || read.maxBytes() >= SizeLimits.MESSAGE;
+        read.replyTo()
+                .tell(
+                        fits
+                                ? new Replica.ReadResult(read.correlation(), freshIndex, reply)
+                                : new Replica.ReadTooLarge(read.correlation(), Math.max(bytes, SizeLimits.MESSAGE)));
     }
 
     private void send(Replica.Read read, LocalReplica.Reading reading) {
@@ -171,6 +205,6 @@ final class ReadQueue {
                 0, SizeLimits.fittingEnd(all, 0, one -> 32 + one.getSerializedSize(), limits.responseBytes()));
         read.replyTo()
                 .tell(new Replica.ReadValues(
-                        read.correlation(), reading.index(), reading.strong(), local.node(), List.copyOf(fitting)));
+                        read.correlation(), reading.index(), reading.strong(), List.copyOf(fitting)));
     }
 }

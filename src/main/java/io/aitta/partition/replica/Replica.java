@@ -6,6 +6,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.kv.Operations;
 import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.WriteStages;
+import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -16,7 +17,6 @@ import io.aitta.partition.replica.ReplicaState.LogRestarting;
 import io.aitta.partition.replica.ReplicaState.Running;
 import io.aitta.partition.replica.ReplicaState.StopCause;
 import io.aitta.partition.replica.ReplicaState.Stopping;
-import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Effect;
@@ -175,9 +175,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Reads values. A response that is too large for one message has only the first of them.
+     * Reads values, a page of a scan, a count or changes. Values that are too large for one message come in parts.
      *
-     * @param maxBytes if all values together are larger, the response is {@link ReadTooLarge}
+     * @param maxBytes if all values, or the changes of a long poll, are larger, the response is {@link ReadTooLarge}
      */
     public record Read(
             ReadLevel level,
@@ -187,7 +187,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             long correlation,
             int hops,
             long maxBytes,
-            List<GetOperation> gets)
+            Query query)
             implements Request {
         /** A read has a single position, 0. */
         @Override
@@ -197,7 +197,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
 
         @Override
         public void forward(ReplicaRefs.Ref to) {
-            to.tell(new Read(level, sinceNanos, deadlineNanos, replyTo, correlation, hops + 1, maxBytes, gets));
+            to.tell(new Read(level, sinceNanos, deadlineNanos, replyTo, correlation, hops + 1, maxBytes, query));
         }
     }
 
@@ -252,10 +252,16 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
      *
      * @param index the replica had applied the log up to this index or less
      * @param strong whether they were read by the primary under its lease
-     * @param node the node whose replica was read
      */
-    public record ReadValues(long correlation, long index, boolean strong, NodeId node, List<GetOutcome> outcomes)
+    public record ReadValues(long correlation, long index, boolean strong, List<GetOutcome> outcomes)
             implements Response {}
+
+    /**
+     * The response to any other query.
+     *
+     * @param freshIndex everything that was committed before the read began is at or below this index; 0 if not known
+     */
+    public record ReadResult(long correlation, long freshIndex, BulkReply reply) implements Response {}
 
     /** The values of a read have this size, which exceeds its {@code maxBytes}. */
     public record ReadTooLarge(long correlation, long bytes) implements Response {}
@@ -342,7 +348,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 context.getSelf(),
                 replicaContext.store().replica(id),
                 replicaContext.replicas());
-        this.reads = new ReadQueue(local, replicaContext.limits());
+        this.reads = new ReadQueue(local, replicaContext);
         startLog();
         replicaContext.replicas().add(local);
         if (replicaContext.replicas().leaving().contains(id)) {

@@ -27,6 +27,7 @@ public record ReplicaContext(
         Store store,
         Binlogs binlogs,
         LocalReplicas replicas,
+        BulkReads bulkReads,
         ClusterHealth health,
         NodeRpcClient calls,
         Placements placements,

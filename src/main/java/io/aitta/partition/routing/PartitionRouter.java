@@ -5,13 +5,16 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.health.Fault;
+import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.Query;
 import io.aitta.partition.replica.Replica;
 import io.aitta.partition.replica.ReplicaRefs;
+import io.aitta.partition.replica.SnapshotId;
 import io.aitta.partition.replica.StallDetector.Stall;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOperation;
@@ -24,6 +27,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -36,6 +40,9 @@ import org.slf4j.LoggerFactory;
  * serve a read, the calling thread does so immediately. Everything else is sent to a replica, and waits here for the
  * response. One timer checks the deadlines of all waiting requests of the node. The writes of one call to a partition
  * wait as one request.
+ *
+ * <p>Scans, counts and changes are reads too ({@link Query}). They differ in two ways: {@link BulkReads} serves them on its
+ * own threads, and the later pages of a scan go to the node that has its snapshot.
  *
  * <p>Reads that are sent take part in flow control ({@link ResponseWindow}). The size of a value is not known in
  * advance, so a read first asks for little. If the replica finds more, the read is repeated in a second window, where
@@ -50,6 +57,8 @@ public final class PartitionRouter implements PartitionAccess {
     /** How long to wait after the deadline for the replica's own rejection, which explains more than a timeout. */
     private static final long GRACE_NANOS = Duration.ofMillis(100).toNanos();
 
+    private static final long RELEASE_NANOS = Duration.ofSeconds(5).toNanos();
+
     /** What a read asks for at first, for each key. */
     private static final int SMALL_READ_BYTES = 4 << 10;
 
@@ -63,7 +72,7 @@ public final class PartitionRouter implements PartitionAccess {
     private final NodeRpcClient calls;
     private final Placements placements;
     private final ReplicaRefs refs;
-    private final ScanRouter scans;
+    private final BulkReads bulkReads;
     private final ResponseWindow smallReads =
             new ResponseWindow(Runtime.getRuntime().maxMemory() / 16);
     private final ResponseWindow largeReads =
@@ -78,14 +87,14 @@ public final class PartitionRouter implements PartitionAccess {
             LocalReplicas replicas,
             Placements placements,
             ReplicaRefs refs,
-            LocalScans localScans,
+            BulkReads bulkReads,
             NodeRpcClient calls) {
         this.self = self;
         this.replicas = replicas;
         this.calls = calls;
         this.placements = placements;
         this.refs = refs;
-        this.scans = new ScanRouter(self, localScans, calls, this, largeReads, this::likelyNode);
+        this.bulkReads = bulkReads;
         replicas.onLost(this::nodeLost);
     }
 
@@ -95,7 +104,7 @@ public final class PartitionRouter implements PartitionAccess {
             timers.startTimerWithFixedDelay(new Sweep(), SWEEP);
             return Behaviors.receiveMessage(message -> {
                 if (message instanceof Replica.Response response) {
-                    take(response);
+                    take(response, context.getSystem().executionContext());
                 } else if (message instanceof NodeLost lost) {
                     abandonRequestsTo(lost.node(), "node " + lost.node() + " was lost while it had the write");
                 } else {
@@ -140,23 +149,31 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public CompletionStage<ScanReply> scan(
             PartitionId partition, ScanQuery query, ReadLevel level, long deadlineNanos) {
-        return scans.scan(partition, query, level, deadlineNanos);
+        return bulkRead(partition, query, level, deadlineNanos)
+                .thenCompose(reply -> query.relaxed()
+                                && reply instanceof Rejection rejection
+                                && rejection.reason() == ErrorReason.SCAN_EXPIRED
+                        ? bulkRead(partition, query.withNewSnapshot(), level, deadlineNanos)
+                        : CompletableFuture.completedFuture(reply))
+                .thenApply(ScanReply.class::cast);
     }
 
     @Override
     public CompletionStage<ChangesReply> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
-        return scans.changes(partition, afterIndex, maxBytes, snapshot, deadlineNanos);
+            PartitionId partition, Query.Changes query, ReadLevel level, long deadlineNanos) {
+        return bulkRead(partition, query, level, deadlineNanos).thenApply(ChangesReply.class::cast);
     }
 
     @Override
     public void release(PartitionId partition, String snapshot) {
-        scans.release(partition, snapshot);
+        if (!snapshot.isEmpty()) {
+            bulkRead(partition, new Query.Release(snapshot), ReadLevel.EVENTUAL, nowNanos() + RELEASE_NANOS);
+        }
     }
 
     @Override
     public CompletionStage<CountReply> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos) {
-        return scans.count(partition, span, level, deadlineNanos);
+        return bulkRead(partition, new Query.Count(span), level, deadlineNanos).thenApply(CountReply.class::cast);
     }
 
     @Override
@@ -168,16 +185,53 @@ public final class PartitionRouter implements PartitionAccess {
                 var reading = local.read(gets, level);
                 if (reading.isPresent()) {
                     return CompletableFuture.completedFuture(new GetReply.Found(
-                            reading.get().outcomes(), reading.get().index(), self));
+                            reading.get().outcomes(), reading.get().index()));
                 }
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
                 return CompletableFuture.completedFuture(local.unreadable(failure));
             }
         }
-        var read = new PendingRequest.Read(partition, nowNanos(), deadlineNanos, gets, level);
+        var read = new PendingRequest.KeyRead(partition, nowNanos(), deadlineNanos, gets, level);
         sendRead(read, smallReads, Math.min((long) SMALL_READ_BYTES * gets.size(), SizeLimits.MESSAGE));
         return read.response;
+    }
+
+    private CompletionStage<BulkReply> bulkRead(
+            PartitionId partition, Query query, ReadLevel level, long deadlineNanos) {
+        var read = new PendingRequest.BulkRead(partition, nowNanos(), deadlineNanos, query, level);
+        var local = replicas.get(partition);
+        boolean isStarted = local != null
+                && deadlineNanos - read.begunNanos > 0
+                && stall().filter(Stall::blocksThreads).isEmpty()
+                && (query.snapshot().isEmpty() || nodeWithSnapshot(query).equals(Optional.of(self)))
+                && bulkReads.tryStart(
+                        local,
+                        query,
+                        level,
+                        deadlineNanos,
+                        reply -> reply.ifPresentOrElse(found -> take(read, found, self), () -> sendBulk(read)));
+        if (!isStarted) {
+            sendBulk(read);
+        }
+        return read.response;
+    }
+
+    private void sendBulk(PendingRequest.BulkRead read) {
+        // A long poll mostly waits, and must not keep pages out of their window meanwhile.
+        boolean isLarge = read.query instanceof ScanQuery
+                || read.query instanceof Query.Changes changes && !changes.longPoll() && changes.maxBytes() > 0;
+        sendRead(read, isLarge ? largeReads : smallReads, isLarge ? SizeLimits.MESSAGE : SMALL_READ_BYTES);
+    }
+
+    private Optional<NodeId> untriedHolder(PendingRequest.BulkRead read) {
+        return placements
+                .nodesFor(read.partition, node -> isWorking(node) && !read.failedAt.contains(node))
+                .findFirst();
+    }
+
+    private Optional<NodeId> nodeWithSnapshot(Query query) {
+        return SnapshotId.parse(query.snapshot()).map(SnapshotId::node).filter(calls::isReachable);
     }
 
     private void sendRead(PendingRequest.Read read, ResponseWindow window, long maxBytes) {
@@ -192,9 +246,25 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void sendRead(PendingRequest.Read read) {
+        if (read instanceof PendingRequest.BulkRead bulk
+                && !bulk.query.snapshot().isEmpty()) {
+            // The snapshots of a replica are closed when it stops.
+            nodeWithSnapshot(bulk.query)
+                    .filter(node -> !node.equals(self) || replicas.get(read.partition) != null)
+                    .ifPresentOrElse(
+                            node -> sendRead(read, Optional.of(node)),
+                            () -> read.settle(SnapshotId.expired(read.partition, bulk.query.snapshot())));
+        } else if (read instanceof PendingRequest.BulkRead bulk && !bulk.failedAt.isEmpty()) {
+            sendRead(read, untriedHolder(bulk));
+        } else {
+            sendRead(read, routeRead(read.partition, read.level));
+        }
+    }
+
+    private void sendRead(PendingRequest.Read read, Optional<NodeId> node) {
         send(
                 read,
-                routeRead(read.partition, read.level),
+                node,
                 (correlation, to) -> to.tell(new Replica.Read(
                         read.level,
                         nowNanos(),
@@ -293,13 +363,6 @@ public final class PartitionRouter implements PartitionAccess {
         return ReadLevel.EVENTUAL.equals(level) ? otherHolder(partition).or(() -> route(partition)) : route(partition);
     }
 
-    /** The other node that would probably serve a read. A replica here usually serves those that need not be strong. */
-    private Optional<NodeId> likelyNode(PartitionId partition, ReadLevel level) {
-        return level instanceof ReadLevel.Strong || replicas.get(partition) == null
-                ? routeRead(partition, level).filter(node -> !node.equals(self))
-                : Optional.empty();
-    }
-
     private Optional<NodeId> otherHolder(PartitionId partition) {
         return placements.holdersOf(partition).stream()
                 .filter(node -> !node.equals(self) && calls.isReachable(node))
@@ -321,12 +384,20 @@ public final class PartitionRouter implements PartitionAccess {
 
     // ---- responses ---------------------------------------------------------------------------------------------
 
-    private void take(Replica.Response response) {
+    /** @param pages runs the callers' work on pages, which would delay the replicas that share this thread */
+    private void take(Replica.Response response, Executor pages) {
         if (response instanceof Replica.Written written) {
             written.outcomes().forEach(outcomes -> take(outcomes, written));
         } else if (response instanceof Replica.ReadValues values) {
-            if (waiting.remove(values.correlation()) instanceof PendingRequest.Read read) {
+            if (waiting.remove(values.correlation()) instanceof PendingRequest.KeyRead read) {
                 take(read, values);
+            }
+        } else if (response instanceof Replica.ReadResult result) {
+            if (waiting.remove(result.correlation()) instanceof PendingRequest.BulkRead read) {
+                if (result.freshIndex() > 0) {
+                    offerEvidence(read, result.freshIndex());
+                }
+                pages.execute(() -> take(read, result.reply(), read.sentTo));
             }
         } else if (response instanceof Replica.ReadTooLarge tooLarge) {
             if (waiting.remove(tooLarge.correlation()) instanceof PendingRequest.Read read) {
@@ -355,13 +426,26 @@ public final class PartitionRouter implements PartitionAccess {
         }
     }
 
-    private void take(PendingRequest.Read read, Replica.ReadValues part) {
+    private void take(PendingRequest.KeyRead read, Replica.ReadValues part) {
         if (part.strong()) {
             offerEvidence(read, part.index());
         }
         if (!read.take(part)) {
             sendRead(read);
         }
+    }
+
+    /** Changes that one replica cannot read from its binlog may be readable in another. */
+    private void take(PendingRequest.BulkRead read, BulkReply reply, NodeId from) {
+        if (reply instanceof Rejection && read.query instanceof Query.Changes && !ReadLevel.STRONG.equals(read.level)) {
+            read.failedAt.add(from);
+            if (untriedHolder(read).isPresent()) {
+                read.releaseWindow();
+                sendBulk(read);
+                return;
+            }
+        }
+        read.response.complete(reply);
     }
 
     /** Stores evidence of freshness: everything that was committed before the request began is at or below this index. */

@@ -4,11 +4,13 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.node.metrics.WriteStages;
+import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteObserver;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.Query;
 import io.aitta.partition.replica.Replica;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -17,6 +19,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -51,24 +54,23 @@ abstract class PendingRequest {
     /** Gives this response to all operations that have none yet. */
     abstract void settle(WriteReply response);
 
-    /** A read. If its keys or their values are too large for one message, it is done in parts. */
-    static final class Read extends PendingRequest {
-        final CompletableFuture<GetReply> response = new CompletableFuture<>();
+    /** A read of any kind. It changes nothing, so it can be sent again. */
+    abstract static class Read extends PendingRequest {
         final ReadLevel level;
-        private final List<GetOperation> gets;
-        private final List<GetOutcome> outcomes = new ArrayList<>();
-        private long index;
         /** The window in which the read holds {@link #maxBytes}; null if it holds nothing. */
         private ResponseWindow window;
 
         long maxBytes;
 
-        Read(PartitionId partition, long begunNanos, long deadlineNanos, List<GetOperation> gets, ReadLevel level) {
+        Read(PartitionId partition, long begunNanos, long deadlineNanos, ReadLevel level) {
             super(partition, begunNanos, deadlineNanos);
-            this.gets = gets;
             this.level = level;
-            response.thenRun(this::releaseWindow);
         }
+
+        /** What is still to be read, for a message of about this size. */
+        abstract Query rest(int maxBytes);
+
+        abstract void reject(Rejection rejection);
 
         /** Takes over bytes that were acquired for this read. */
         void hold(ResponseWindow in, long bytes) {
@@ -84,26 +86,6 @@ abstract class PendingRequest {
             }
         }
 
-        /**
-         * Returns the next get operations that have no outcome yet: as many as fit into {@code maxBytes}, but at least
-         * one.
-         */
-        List<GetOperation> rest(int maxBytes) {
-            int begin = outcomes.size();
-            return List.copyOf(
-                    gets.subList(begin, SizeLimits.fittingEnd(gets, begin, GetOperation::getSerializedSize, maxBytes)));
-        }
-
-        /** @return whether the read is complete now */
-        boolean take(Replica.ReadValues part) {
-            outcomes.addAll(part.outcomes());
-            index = Math.max(index, part.index());
-            if (outcomes.size() >= gets.size()) {
-                response.complete(new GetReply.Found(outcomes, index, part.node()));
-            }
-            return response.isDone();
-        }
-
         @Override
         boolean settle(int first, int many, WriteReply given) {
             settle(given);
@@ -116,7 +98,7 @@ abstract class PendingRequest {
             var rejection = given instanceof WriteReply.Unknown unknown
                     ? new Rejection(ErrorReason.NO_PRIMARY, unknown.message())
                     : (Rejection) given;
-            response.complete(isCausedByMissingPrimary(rejection) ? tooStale(rejection) : rejection);
+            reject(isCausedByMissingPrimary(rejection) ? tooStale(rejection) : rejection);
         }
 
         /** Whether the read was rejected because no primary could confirm that a replica is fresh enough. */
@@ -132,6 +114,66 @@ abstract class PendingRequest {
                     "no replica of " + partition + " is known to be as fresh as "
                             + ((ReadLevel.Eventual) level).maxStalenessMillis()
                             + " ms, and its primary could not be asked: " + rejection.message());
+        }
+    }
+
+    /** A read of keys. If they or their values are too large for one message, it is done in parts. */
+    static final class KeyRead extends Read {
+        final CompletableFuture<GetReply> response = new CompletableFuture<>();
+        private final List<GetOperation> gets;
+        private final List<GetOutcome> outcomes = new ArrayList<>();
+        private long index;
+
+        KeyRead(PartitionId partition, long begunNanos, long deadlineNanos, List<GetOperation> gets, ReadLevel level) {
+            super(partition, begunNanos, deadlineNanos, level);
+            this.gets = gets;
+            response.thenRun(this::releaseWindow);
+        }
+
+        @Override
+        Query rest(int maxBytes) {
+            int begin = outcomes.size();
+            return new Query.Keys(List.copyOf(gets.subList(
+                    begin, SizeLimits.fittingEnd(gets, begin, GetOperation::getSerializedSize, maxBytes))));
+        }
+
+        /** @return whether the read is complete now */
+        boolean take(Replica.ReadValues part) {
+            outcomes.addAll(part.outcomes());
+            index = Math.max(index, part.index());
+            if (outcomes.size() >= gets.size()) {
+                response.complete(new GetReply.Found(outcomes, index));
+            }
+            return response.isDone();
+        }
+
+        @Override
+        void reject(Rejection rejection) {
+            response.complete(rejection);
+        }
+    }
+
+    /** A read of a page of a scan, of a count, or of changes. */
+    static final class BulkRead extends Read {
+        final CompletableFuture<BulkReply> response = new CompletableFuture<>();
+        final Query query;
+        /** The nodes whose replicas have failed to read the changes. */
+        final List<NodeId> failedAt = new CopyOnWriteArrayList<>();
+
+        BulkRead(PartitionId partition, long begunNanos, long deadlineNanos, Query query, ReadLevel level) {
+            super(partition, begunNanos, deadlineNanos, level);
+            this.query = query;
+            response.thenRun(this::releaseWindow);
+        }
+
+        @Override
+        Query rest(int maxBytes) {
+            return query;
+        }
+
+        @Override
+        void reject(Rejection rejection) {
+            response.complete(rejection);
         }
     }
 

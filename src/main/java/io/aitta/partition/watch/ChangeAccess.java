@@ -2,7 +2,6 @@ package io.aitta.partition.watch;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
-import io.aitta.node.config.CborMessage;
 import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess;
 import java.util.function.Consumer;
@@ -15,7 +14,7 @@ import java.util.function.Consumer;
  * neither a timer nor a thread. A caller that no longer needs the response cancels the request. Thread-safe.
  */
 public interface ChangeAccess {
-    sealed interface Response extends CborMessage {
+    sealed interface Response {
         /** The changes. Without entries nothing has changed in the span, but {@code afterIndex} moves on. */
         record Changed(ChangeLog.Changes changes) implements Response {}
 
@@ -29,8 +28,8 @@ public interface ChangeAccess {
         record Kept(long oldestAfter, long index) implements Response {}
 
         /**
-         * PARTITION_NOT_FOUND; NO_QUORUM if, for a while, no replica could be reached that gets new entries; NO_PRIMARY if the only
-         * replica cannot read the changes.
+         * PARTITION_NOT_FOUND; NO_QUORUM if, for a while, no replica could be reached that gets new entries; NO_PRIMARY if there was
+         * no primary, or the changes could not be read.
          */
         record Rejected(PartitionAccess.Rejection rejection) implements Response {}
     }

@@ -1,475 +1,297 @@
 package io.aitta.partition.watch;
 
-import io.aitta.common.NodeId;
+import com.google.common.util.concurrent.MoreExecutors;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
-import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.PartitionAccess.ChangesReply;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.Query;
+import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Set;
-import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.PostStop;
-import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
-import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.Behaviors;
-import org.apache.pekko.actor.typed.javadsl.Receive;
-import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Serves all watchers on this node that watch one partition. Requests for old changes each read the binlog. Requests
- * that have reached the end of the log wait in {@link ChangeWaiters}, and new changes are read once for all of them.
+ * Serves all watchers of one partition on this node. Requests that have reached the end of the log wait in
+ * {@link ChangeWaiters}, and one long poll reads new changes for all of them. The others each look up their changes.
  *
- * <p>It reads from this node's replica if there is one, otherwise from a replica on another node. If that replica is
- * lost, lags behind a request, gets no new entries or does not respond, the tail continues with another replica at the
- * same index. If there is none for a while, it rejects the requests, so that the watchers can go to another node. A
- * timer runs only while a request may be stuck. It never runs for a replica of this node that keeps up.
+ * <p>Each read is routed by itself, and a log index means the same on every replica, so failovers and moves need no
+ * handling here. If reads fail for a while, the requests are rejected, so that the watchers can go to another node.
+ *
+ * <p>Any thread may call {@link #ask}. Everything else runs in {@link #run}, one task at a time.
  */
-final class ChangeTail extends AbstractBehavior<ChangeTail.Command> {
+final class ChangeTail {
     /** The approximate size of changes that are read together. */
     static final int READ_BYTES = 256 << 10;
 
-    sealed interface Command {}
-
-    /** A request that may wait for changes. */
-    record Ask(ChangeRequest request) implements Command {}
-
-    record Withdrawn(ChangeRequest request) implements Command {}
-
-    /** Messages without content. */
-    enum Signal implements Command {
-        /** The replica of this node has applied an entry, has lost its group, or was removed. */
-        MOVED,
-        /** Placement or reachability may have changed. */
-        REVIEW,
-        TICK,
-        /** There were no messages for a while. */
-        QUIET
-    }
-
-    /** Another node has responded, or the request has timed out. */
-    record Arrived(Runnable take) implements Command {}
+    private static final int MAX_LOOKUPS = 8;
+    private static final Logger LOG = LoggerFactory.getLogger(ChangeTail.class);
 
     private final PartitionId id;
-    private final ChangeServer.Wiring wiring;
-    private final ActorRef<ChangeServer.Command> server;
-    private final TimerScheduler<Command> timers;
+    private final PartitionAccess partitions;
+    private final Placements placements;
+    private final Executor tasks;
+    private final ChangeTails.Timeouts timeouts;
+    private final Consumer<ChangeTail> drop;
 
+    // A request is in one of these three until it is completed or canceled.
     private final ChangeWaiters waiters = new ChangeWaiters();
-    /** Requests that wait until a source has reported its index, or that a source is looking up. */
-    private final Set<ChangeRequest> open = new LinkedHashSet<>();
+    private final Set<ChangeRequest> queued = new LinkedHashSet<>();
+    private final Set<ChangeRequest> lookingUp = new LinkedHashSet<>();
 
-    /** Null while there is none. */
-    private ChangeSource source;
-    /** Whether {@link #waiters} have an index to start from. */
-    private boolean begun;
+    /** The lookups in flight or pausing, including those of canceled requests. */
+    private int lookups;
 
-    /** The number of sources that were dropped. It makes the other nodes take turns. */
-    private int dropped;
-    /** The time since which requests wait without a live source; 0 if they do not. */
-    private long stuckSinceNanos;
-    /** The time since which this node's replica lags behind a request; 0 if it does not. */
-    private long laggingSinceNanos;
-    /** This node's replica is not used before this time. */
-    private long ignoreOwnUntilNanos = System.nanoTime();
+    private boolean isPolling;
+    private boolean isIdleCheckDue;
+    /** Since when reads fail; 0 if they do not. */
+    private long failingSinceNanos;
 
-    /** The time of the last response from another node. */
-    private long newsNanos = System.nanoTime();
-
-    private long asked;
-
-    static Behavior<Command> create(PartitionId id, ChangeServer.Wiring wiring, ActorRef<ChangeServer.Command> server) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new ChangeTail(context, timers, id, wiring, server)));
-    }
-
-    private ChangeTail(
-            ActorContext<Command> context,
-            TimerScheduler<Command> timers,
+    /** @param drop stops sending requests to this tail. It still serves those that arrive */
+    ChangeTail(
             PartitionId id,
-            ChangeServer.Wiring wiring,
-            ActorRef<ChangeServer.Command> server) {
-        super(context);
+            PartitionAccess partitions,
+            Placements placements,
+            Executor executor,
+            ChangeTails.Timeouts timeouts,
+            Consumer<ChangeTail> drop) {
         this.id = id;
-        this.wiring = wiring;
-        this.server = server;
-        this.timers = timers;
-        context.setReceiveTimeout(wiring.timeouts().idle(), Signal.QUIET);
+        this.partitions = partitions;
+        this.placements = placements;
+        this.tasks = MoreExecutors.newSequentialExecutor(executor);
+        this.timeouts = timeouts;
+        this.drop = drop;
     }
 
-    @Override
-    public Receive<Command> createReceive() {
-        return newReceiveBuilder()
-                .onMessage(Ask.class, ask -> onAsk(ask.request()))
-                .onMessage(Withdrawn.class, withdrawn -> onWithdrawn(withdrawn.request()))
-                .onMessageEquals(Signal.MOVED, this::onMoved)
-                .onMessage(Arrived.class, this::onArrived)
-                .onMessageEquals(Signal.REVIEW, this::onReview)
-                .onMessageEquals(Signal.TICK, this::onReview)
-                .onMessageEquals(Signal.QUIET, this::onQuiet)
-                .onSignal(PostStop.class, stop -> onPostStop())
-                .build();
-    }
-
-    // ---- requests ----------------------------------------------------------------------------------------------
-
-    private Behavior<Command> onAsk(ChangeRequest request) {
-        asked++;
-        request.waitsAt(getContext().getSelf());
-        if (request.ownOnly && source instanceof RemoteChanges) {
-            // This node's replica may have caught up since.
-            reviewOther();
-        }
-        findSource();
-        serve(request);
-        startTimerIfNeeded();
-        return this;
-    }
-
-    private Behavior<Command> onWithdrawn(ChangeRequest request) {
-        open.remove(request);
-        waiters.remove(request);
-        return this;
+    ChangeAccess.Asked ask(ChangeRequest request) {
+        run(() -> serve(request));
+        return () -> run(() -> {
+            waiters.remove(request);
+            queued.remove(request);
+            lookingUp.remove(request);
+        });
     }
 
     private void serve(ChangeRequest request) {
-        if (request.isOver()) {
-            return;
-        }
-        if (request.ownOnly && !(source instanceof LocalChanges)) {
-            reject(request, ErrorReason.TOO_STALE, "this node has no replica that is up to date");
-        } else if (source == null || !begun) {
-            open.add(request);
-        } else if (request.after == ChangeRequest.INDEX_ONLY) {
-            lookUp(request);
+        if (waiters.reaches(request.after)) {
+            waiters.add(request);
         } else {
-            catchUp(request);
+            queued.add(request);
         }
     }
 
-    private void catchUp(ChangeRequest request) {
-        if (waiters.size() == 0 && source instanceof LocalChanges own && own.applied() > waiters.tail()) {
-            // Nobody has asked for the changes since then, so they are skipped.
-            waiters.beginAt(own.applied());
-        } else if (waiters.size() == 0 && source instanceof RemoteChanges pulled && isOutdated(pulled)) {
-            begun = false;
-            open.add(request);
-            var node = pulled.node();
-            leaveSource();
-            readFrom(node);
-            return;
-        }
-        if (!waiters.reaches(request.after)) {
-            lookUp(request);
-            return;
-        }
-        if (request.after > waiters.tail() && laggingSinceNanos == 0) {
-            laggingSinceNanos = System.nanoTime();
-        }
-        waiters.add(request);
-        follow();
+    private void run(Runnable task) {
+        tasks.execute(() -> {
+            try {
+                task.run();
+                proceed();
+            } catch (RuntimeException failure) {
+                LOG.error("Serving the watchers of {} failed", id, failure);
+                drop.accept(this);
+                rejectAll(new Rejection(ErrorReason.STOPPING, "this node has stopped following " + id));
+            }
+        });
     }
 
-    /** Whether no watcher has asked for a while, so that the changes since then need not be read for all. */
-    private boolean isOutdated(RemoteChanges pulled) {
-        return !pulled.isFollowing()
-                && System.nanoTime() - newsNanos > wiring.timeouts().lag().toNanos();
+    private void runAfter(Duration delay, Runnable task) {
+        CompletableFuture.delayedExecutor(delay.toNanos(), TimeUnit.NANOSECONDS, this::run)
+                .execute(task);
+    }
+
+    /** Starts the reads that the requests need now. */
+    private void proceed() {
+        while (lookups < MAX_LOOKUPS && !queued.isEmpty()) {
+            var next = queued.iterator().next();
+            queued.remove(next);
+            if (waiters.reaches(next.after)) {
+                waiters.add(next);
+            } else {
+                lookUp(next);
+            }
+        }
+        if (!isPolling && waiters.size() > 0) {
+            poll();
+        } else if (isIdle() && !isIdleCheckDue) {
+            isIdleCheckDue = true;
+            runAfter(timeouts.idle(), this::dropIfIdle);
+        }
+    }
+
+    private boolean isIdle() {
+        return !isPolling && lookups == 0;
+    }
+
+    private void dropIfIdle() {
+        if (isIdle()) {
+            drop.accept(this);
+        } else {
+            isIdleCheckDue = false;
+        }
+    }
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    /**
+     * Reads from the nearest replica that is live and has reached {@code index}. Without a majority there is none, and
+     * any replica may deliver the changes that it still has.
+     */
+    private void read(Query.Changes query, long index, Consumer<ChangesReply> then) {
+        read(query, new ReadLevel.Live(index))
+                .thenCompose(reply -> reply instanceof Rejection why
+                        ? readStale(query, why)
+                        : CompletableFuture.completedFuture(reply))
+                .whenComplete((reply, failure) -> run(() -> {
+                    if (failure != null) {
+                        throw new IllegalStateException("a read has no response", failure);
+                    }
+                    then.accept(reply);
+                }));
+    }
+
+    /** A replica that may be cut off cannot tell that nothing has changed, so an empty page is no result. */
+    private CompletionStage<ChangesReply> readStale(Query.Changes query, Rejection otherwise) {
+        return read(new Query.Changes(query.after(), query.span(), query.maxBytes(), false), ReadLevel.EVENTUAL)
+                .thenApply(reply ->
+                        reply instanceof ChangesReply.Page page && page.index() <= query.after() ? otherwise : reply);
+    }
+
+    private CompletionStage<ChangesReply> read(Query.Changes query, ReadLevel level) {
+        return partitions.changes(
+                id, query, level, System.nanoTime() + timeouts.read().toNanos());
+    }
+
+    private void poll() {
+        isPolling = true;
+        read(new Query.Changes(waiters.tail(), KeySpan.ALL, READ_BYTES, true), waiters.furthest(), reply -> {
+            if (reply instanceof Rejection rejection) {
+                failed(rejection);
+                runAfter(timeouts.retry(), () -> isPolling = false);
+                return;
+            }
+            isPolling = false;
+            failingSinceNanos = 0;
+            if (reply instanceof ChangesReply.Page page && page.index() >= waiters.tail()) {
+                waiters.take(page.changes());
+            } else {
+                // The changes after the tail are no longer retained, or a forced recovery has shortened the log.
+                waiters.beginAt(indexOf(reply));
+                queued.addAll(waiters.removeAll());
+            }
+        });
     }
 
     private void lookUp(ChangeRequest request) {
-        open.add(request);
-        source.look(request.after, request.span, request.maxBytes, response -> {
-            // With a single replica, only this request is rejected, because newer changes may be readable.
-            if (response instanceof ChangeAccess.Response.Rejected
-                    && otherHolders().stream().anyMatch(node -> !node.equals(source.node()))) {
-                dropUnreadableSource();
-                serve(request);
+        lookups++;
+        lookingUp.add(request);
+        var query = new Query.Changes(request.after, request.span, request.maxBytes, false);
+        long index = request.after < waiters.tail() ? request.after + 1 : request.after;
+        read(query, index, reply -> {
+            if (reply instanceof Rejection rejection) {
+                failed(request, rejection);
                 return;
             }
-            open.remove(request);
-            boolean nothing = response instanceof ChangeAccess.Response.Changed changed
-                    && changed.changes().entries().isEmpty();
-            if (!nothing) {
-                request.respond(response);
-                return;
+            request.failingSinceNanos = 0;
+            if (!isPolling) {
+                failingSinceNanos = 0;
+                // Nobody waits for the changes up to there.
+                waiters.beginAt(indexOf(reply));
             }
-            long to = ((ChangeAccess.Response.Changed) response).changes().lookedAtTo();
-            if (to <= request.after) {
-                dropSource("it has no changes after " + request.after + ", but others have reached " + waiters.tail());
-                serve(request);
-                return;
+            if (reply instanceof ChangesReply.Page page && page.index() < index && !waiters.reaches(request.after)) {
+                // Even the primary is behind the tail. The next poll moves the tail back.
+                retryLater(request);
+            } else if (endLookup(request)) {
+                take(request, reply);
             }
-            request.after = to;
-            if (to - request.askedAfter >= ChangeWaiters.PROGRESS_ENTRIES) {
-                request.respond(response);
-                return;
-            }
-            // Other messages go first, because a long search must not delay them.
-            getContext().getSelf().tell(new Ask(request));
-            asked--;
         });
     }
 
-    private void follow() {
-        if (source != null && begun && waiters.size() > 0) {
-            source.follow(waiters.tail());
-        }
+    /** @return whether the request still needs a response */
+    private boolean endLookup(ChangeRequest request) {
+        lookups--;
+        return lookingUp.remove(request);
     }
 
-    private void reject(ChangeRequest request, ErrorReason reason, String message) {
-        request.respond(new ChangeAccess.Response.Rejected(new PartitionAccess.Rejection(reason, message)));
-    }
-
-    // ---- new changes --------------------------------------------------------------------------------------------
-
-    private Behavior<Command> onMoved() {
-        if (!(source instanceof LocalChanges own)) {
-            return this;
-        }
-        if (wiring.replicas().get(id) != own.replica()) {
-            return onReview();
-        }
-        if (own.applied() > waiters.tail() && waiters.size() > 0) {
-            own.look(waiters.tail(), KeySpan.ALL, READ_BYTES, this::onNews);
-        }
-        follow();
-        startTimerIfNeeded();
-        return this;
-    }
-
-    private void onNews(ChangeAccess.Response response) {
-        if (response instanceof ChangeAccess.Response.Rejected) {
-            dropUnreadableSource();
-        } else if (response instanceof ChangeAccess.Response.Kept kept) {
-            // The changes after the tail are no longer kept, after a snapshot or because this node was too slow. Each
-            // request now looks up its changes by itself.
-            waiters.beginAt(kept.index());
-            waiters.removeAll().forEach(this::serve);
-        } else if (response instanceof ChangeAccess.Response.Changed changed
-                && changed.changes().lookedAtTo() > waiters.tail()) {
-            waiters.take(changed.changes());
-        }
-    }
-
-    private Behavior<Command> onArrived(Arrived arrived) {
-        arrived.take().run();
-        follow();
-        startTimerIfNeeded();
-        return this;
-    }
-
-    private void onPulled(ChangeAccess.Response response) {
-        newsNanos = System.nanoTime();
-        onNews(response);
-    }
-
-    // ---- sources ------------------------------------------------------------------------------------------------
-
-    private void findSource() {
-        if (source instanceof LocalChanges own && wiring.replicas().get(id) != own.replica()) {
-            // If nobody waited for changes, nobody was told when the replica stopped.
-            dropSource("this node's replica has stopped");
-        }
-        if (source != null) {
+    private void take(ChangeRequest request, ChangesReply reply) {
+        if (reply instanceof ChangesReply.Kept kept) {
+            request.respond(new Response.Kept(kept.oldestAfter(), kept.index()));
             return;
         }
-        var others = otherHolders();
-        var own = wiring.replicas().get(id);
-        if (mayRead(own) && (others.isEmpty() || hasCaughtUp(own))) {
-            readOwn(own);
-        } else if (!others.isEmpty()) {
-            readFrom(others.get(dropped % others.size()));
+        var changes = ((ChangesReply.Page) reply).changes();
+        request.after = changes.lookedAtTo();
+        if (changes.entries().isEmpty() && request.after - request.askedAfter < ChangeWaiters.PROGRESS_ENTRIES) {
+            serve(request);
+        } else {
+            request.respond(new Response.Changed(changes));
         }
     }
 
-    /** Whether this node has a replica, and it has neither failed nor lagged just now. */
-    private boolean mayRead(LocalReplica own) {
-        return own != null && System.nanoTime() - ignoreOwnUntilNanos >= 0;
+    private static long indexOf(ChangesReply reply) {
+        return reply instanceof ChangesReply.Page page ? page.index() : ((ChangesReply.Kept) reply).index();
     }
 
-    /** The other nodes with a replica that can be reached. */
-    private List<NodeId> otherHolders() {
-        return wiring.placements()
-                .nodesFor(
-                        id,
-                        node -> !node.equals(wiring.self()) && wiring.calls().isReachable(node))
-                .toList();
+    // ---- failures -----------------------------------------------------------------------------------------------
+
+    /** Old changes may be unreadable while new ones are not. Then only this request is rejected. */
+    private void failed(ChangeRequest request, Rejection cause) {
+        if (request.failingSinceNanos == 0) {
+            request.failingSinceNanos = System.nanoTime();
+        } else if (isTooLong(request.failingSinceNanos) && lookingUp.remove(request)) {
+            request.respond(new Response.Rejected(unavailable(cause)));
+        }
+        if (!isPolling) {
+            failed(cause);
+        }
+        retryLater(request);
     }
 
-    /**
-     * Whether this node's replica has all changes that were asked for, and gets new ones. Before it has received its
-     * first snapshot it has none, and the changes of the snapshot may begin at any index.
-     */
-    private boolean hasCaughtUp(LocalReplica own) {
-        return own.getsNewEntries() && own.appliedIndex() >= Math.max(1, Math.max(waiters.tail(), waiters.furthest()));
-    }
-
-    private void readOwn(LocalReplica own) {
-        var changes = new LocalChanges(own, getContext().getSelf());
-        source = changes;
-        resume(changes.applied());
-    }
-
-    private void readFrom(NodeId node) {
-        var pulled = new RemoteChanges(id, node, wiring, getContext(), this::onPulled, this::dropSource);
-        source = pulled;
-        pulled.look(ChangeRequest.INDEX_ONLY, KeySpan.ALL, 0, response -> {
-            long index = ((ChangeAccess.Response.Kept) response).index();
-            if (begun && index < waiters.tail()) {
-                dropSource("it lags behind");
-                return;
+    private void retryLater(ChangeRequest request) {
+        runAfter(timeouts.retry(), () -> {
+            if (endLookup(request)) {
+                serve(request);
             }
-            newsNanos = System.nanoTime();
-            resume(index);
         });
     }
 
-    /** Continues with a new source, which has reached {@code index}, and repeats all open requests. */
-    private void resume(long index) {
-        if (!begun) {
-            begun = true;
-            waiters.beginAt(index);
-        }
-        laggingSinceNanos = 0;
-        var again = List.copyOf(open);
-        open.clear();
-        again.forEach(this::serve);
-        follow();
-    }
-
-    /** Drops a source that cannot serve requests. The next tick finds another one. */
-    private void dropSource(String reason) {
-        if (source == null) {
-            return;
-        }
-        getContext().getLog().debug("Changes of {} are not read from {} any more: {}", id, source.node(), reason);
-        boolean own = source instanceof LocalChanges;
-        leaveSource();
-        if (own) {
-            waiters.removeAll().forEach(request -> {
-                if (request.ownOnly) {
-                    reject(request, ErrorReason.TOO_STALE, reason);
-                } else {
-                    waiters.add(request);
-                }
-            });
-        }
-        dropped++;
-    }
-
-    private void leaveSource() {
-        source.close();
-        source = null;
-    }
-
-    /** Other nodes are asked for a while. */
-    private void dropUnreadableSource() {
-        if (source instanceof LocalChanges) {
-            ignoreOwnUntilNanos =
-                    System.nanoTime() + wiring.timeouts().silence().toNanos();
-        }
-        dropSource("its binlog cannot be read");
-    }
-
-    // ---- stuck requests ----------------------------------------------------------------------------------------
-
-    private boolean isAsked() {
-        return waiters.size() > 0 || !open.isEmpty();
-    }
-
-    /** Starts the timer while a request may be stuck. */
-    private void startTimerIfNeeded() {
-        boolean sure =
-                source instanceof LocalChanges && source.isLive() && laggingSinceNanos == 0 && stuckSinceNanos == 0;
-        if (!sure && isAsked() && !timers.isTimerActive(Signal.TICK)) {
-            timers.startSingleTimer(Signal.TICK, wiring.timeouts().tick());
+    private void failed(Rejection cause) {
+        if (placements.isGone(id)) {
+            rejectAll(new Rejection(ErrorReason.PARTITION_NOT_FOUND, "partition " + id + " was removed"));
+        } else if (failingSinceNanos == 0) {
+            failingSinceNanos = System.nanoTime();
+        } else if (isTooLong(failingSinceNanos)) {
+            failingSinceNanos = 0;
+            rejectAll(unavailable(cause));
         }
     }
 
-    private Behavior<Command> onReview() {
-        if (wiring.placements().isGone(id)) {
-            rejectAll(ErrorReason.PARTITION_NOT_FOUND, "partition " + id + " was removed");
-        }
-        if (source instanceof LocalChanges own) {
-            reviewOwn(own);
-        } else if (source != null) {
-            reviewOther();
-        }
-        rejectIfStuck();
-        if (isAsked()) {
-            findSource();
-        }
-        startTimerIfNeeded();
-        return this;
+    private boolean isTooLong(long sinceNanos) {
+        return System.nanoTime() - sinceNanos > timeouts.unavailable().toNanos();
     }
 
-    private void rejectIfStuck() {
-        if (!isAsked() || source != null && source.isLive()) {
-            stuckSinceNanos = 0;
-        } else if (stuckSinceNanos == 0) {
-            stuckSinceNanos = System.nanoTime();
-        } else if (System.nanoTime() - stuckSinceNanos
-                > wiring.timeouts().unavailable().toNanos()) {
-            boolean exists = !wiring.placements().holdersOf(id).isEmpty();
-            rejectAll(
-                    exists ? ErrorReason.NO_QUORUM : ErrorReason.PARTITION_NOT_FOUND,
-                    exists
-                            ? "node " + wiring.self() + " reaches no replica of " + id + " that gets new changes"
-                            : "there is no partition " + id);
-            stuckSinceNanos = 0;
-        }
+    /** A read's deadline or overload is not the watcher's, who should resume at another node. */
+    private Rejection unavailable(Rejection cause) {
+        return cause.reason() == ErrorReason.PARTITION_NOT_FOUND || cause.reason() == ErrorReason.NO_PRIMARY
+                ? cause
+                : new Rejection(ErrorReason.NO_QUORUM, "this node gets no changes of " + id + ": " + cause.message());
     }
 
-    private void reviewOwn(LocalChanges own) {
-        if (!own.isLive() && !otherHolders().isEmpty()) {
-            dropSource("this node's replica gets no new entries");
-        } else if (laggingSinceNanos != 0) {
-            boolean lags = waiters.furthest() > own.applied();
-            if (!lags) {
-                laggingSinceNanos = 0;
-            } else if (System.nanoTime() - laggingSinceNanos
-                    > wiring.timeouts().lag().toNanos()) {
-                ignoreOwnUntilNanos =
-                        System.nanoTime() + wiring.timeouts().lag().toNanos();
-                dropSource("this node's replica lags behind");
-            }
-        }
-    }
-
-    private void reviewOther() {
-        var own = wiring.replicas().get(id);
-        boolean ownWillDo = begun && mayRead(own) && hasCaughtUp(own);
-        if (ownWillDo) {
-            leaveSource();
-        } else if (!wiring.calls().isReachable(source.node())) {
-            dropSource("it cannot be reached");
-        }
-    }
-
-    private void rejectAll(ErrorReason reason, String message) {
+    private void rejectAll(Rejection rejection) {
         var all = new ArrayList<>(waiters.removeAll());
-        all.addAll(open);
-        open.clear();
-        all.forEach(request -> reject(request, reason, message));
-    }
-
-    // ---- stopping -----------------------------------------------------------------------------------------------
-
-    private Behavior<Command> onQuiet() {
-        if (!isAsked()) {
-            server.tell(new ChangeServer.Idle(id, asked));
-        }
-        return this;
-    }
-
-    private Behavior<Command> onPostStop() {
-        if (source != null) {
-            leaveSource();
-        }
-        rejectAll(ErrorReason.STOPPING, "this node has stopped following " + id);
-        return this;
+        all.addAll(queued);
+        all.addAll(lookingUp);
+        queued.clear();
+        lookingUp.clear();
+        all.forEach(request -> request.respond(new Response.Rejected(rejection)));
     }
 }

@@ -34,7 +34,12 @@ final class ChangeWaiters {
     private final ArrayDeque<Changed> recent = new ArrayDeque<>();
 
     private long recentBytes;
-    private long recentAfter;
+    /** Nothing is reached before {@link #beginAt}. */
+    private long recentAfter = Long.MAX_VALUE;
+
+    /** No request asks from a higher index. */
+    private long furthest;
+
     private long tail;
     private long progressAt;
     private long bytesSinceProgress;
@@ -48,9 +53,9 @@ final class ChangeWaiters {
         return keys.size() + ranges.size();
     }
 
-    /** Whether the changes in memory go back to this index. If not, the caller must read the store. */
+    /** Whether the changes in memory go back to this index. If not, the caller must read the binlog. */
     boolean reaches(long after) {
-        return after >= recentAfter;
+        return after >= recentAfter && recentAfter <= tail;
     }
 
     /** Starts from another index, without knowledge of earlier changes. */
@@ -77,6 +82,7 @@ final class ChangeWaiters {
             }
             request.after = tail;
         }
+        furthest = Math.max(furthest, request.after);
         groups(request.span).put(request.span, request);
     }
 
@@ -93,9 +99,12 @@ final class ChangeWaiters {
         return all;
     }
 
-    /** The highest index from which a request asks. */
+    /** The highest index from which a request asks, and at least {@link #tail}. */
     long furthest() {
-        return all().mapToLong(request -> request.after).max().orElse(0);
+        if (furthest > tail) {
+            furthest = all().mapToLong(request -> request.after).max().orElse(0);
+        }
+        return Math.max(furthest, tail);
     }
 
     private Stream<ChangeRequest> all() {

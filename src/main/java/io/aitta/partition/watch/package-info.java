@@ -1,5 +1,5 @@
 /**
- * Delivers the changes of a partition to watchers, from a replica of this node or of another one. Start at
- * {@link io.aitta.partition.watch.ChangeAccess}; {@code ChangeTail} serves all watchers of one partition.
+ * Lets all watchers of a partition on this node share one read of its changes. Start at
+ * {@link io.aitta.partition.watch.ChangeAccess}. Nothing here knows which replica serves that read.
  */
 package io.aitta.partition.watch;

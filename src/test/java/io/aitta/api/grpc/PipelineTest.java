@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
-import io.aitta.common.NodeId;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -208,7 +207,7 @@ class PipelineTest {
                 .setValue(ByteString.copyFrom(new byte[200 << 10]))
                 .setVersion(1);
         open.partitions.onRead = (partition, keys) -> CompletableFuture.completedFuture(
-                new GetReply.Found(Collections.nCopies(keys.size(), large.build()), 0, new NodeId("n1")));
+                new GetReply.Found(Collections.nCopies(keys.size(), large.build()), 0));
         var session = new Session(0);
         int calls = 300;
         for (int i = 1; i <= calls; i++) {

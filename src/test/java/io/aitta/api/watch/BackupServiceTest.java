@@ -219,6 +219,22 @@ class BackupServiceTest {
     }
 
     @Test
+    void anIncrementalReadSurvivesAFailoverAndLeavesOutLaterWrites() {
+        change(1, 9);
+        scans.termsAfterFirstPage = 1;
+        assertThat(events(read(Optional.of(position(4, 2)))))
+                .extracting(Event::getIndex)
+                .containsExactly(5L, 6L, 7L);
+    }
+
+    @Test
+    void afterAForcedRecoveryDuringTheReadTheClientMustBeginAgain() {
+        change(1, 7);
+        scans.termsAfterFirstPage = 1_000_000_000L;
+        assertThatThrownBy(() -> read(Optional.of(position(4, 2)))).hasMessageContaining("FAILED_PRECONDITION");
+    }
+
+    @Test
     void aPositionOfAnotherHistoryIsOfNoUse() {
         put(3);
         change(1, 7);

@@ -2,7 +2,6 @@ package io.aitta.orchestrator.singleton;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -134,7 +133,7 @@ final class FakeMeta extends UnaskedPartitions {
                             value -> outcome.getValueBuilder().setValue(value).setVersion(1));
             outcomes.add(outcome.build());
         }
-        return CompletableFuture.completedFuture(new GetReply.Found(outcomes, 0, new NodeId("n1")));
+        return CompletableFuture.completedFuture(new GetReply.Found(outcomes, 0));
     }
 
     private WriteReply apply(byte[] operation) {

@@ -21,10 +21,7 @@ import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.routing.LocalScans;
 import io.aitta.partition.routing.PartitionRouter;
-import io.aitta.partition.routing.ScanServer;
-import io.aitta.partition.routing.ScanSettings;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.raft.RaftConfig;
@@ -98,9 +95,8 @@ public final class LiveNode implements AutoCloseable {
         entities = new ReplicaEntities(kit.system(), health);
         var calls = new NodeRpcClient(id, health, kit.system());
         replicas.onLost(calls::lost);
-        var scans = LocalScans.create(id, replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
-        kit.spawn(ScanServer.create(scans), ScanServer.NAME);
-        router = new PartitionRouter(id, replicas, placements, entities, scans, calls);
+        var bulkReads = new BulkReads(replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
+        router = new PartitionRouter(id, replicas, placements, entities, bulkReads, calls);
         router.setResponseHandler(kit.spawn(router.behavior()));
         replicaContext = new ReplicaContext(
                 id,
@@ -123,6 +119,7 @@ public final class LiveNode implements AutoCloseable {
                 store,
                 journal.binlogs(),
                 replicas,
+                bulkReads,
                 health,
                 calls,
                 placements,

@@ -66,8 +66,7 @@ class ReplicaMessagesTest {
         survives(new Replica.Written(
                 12, List.of(new Replica.Outcomes(1, 0, List.of(A)), new Replica.Outcomes(2, 5, List.of(B, A)))));
         survives(new Replica.Settled(new WriteReply.Ordered(12), List.of(new Replica.Range(1, 2, 3))));
-        survives(new Replica.ReadValues(
-                4, 12, true, Statuses.N2, List.of(got("a", 5), GetOutcome.getDefaultInstance())));
+        survives(new Replica.ReadValues(4, 12, true, List.of(got("a", 5), GetOutcome.getDefaultInstance())));
         survives(new Replica.ReadTooLarge(4, 500_000));
         survives(new Replica.Settled(new Rejection(ErrorReason.TOO_STALE, "why"), List.of(new Replica.Range(4, 0, 1))));
         survives(new Replica.Settled(new WriteReply.Unknown("why"), List.of(new Replica.Range(1, 0, 2))));

@@ -108,6 +108,7 @@ class ReplicaTest {
                 new OneReplica(store),
                 null,
                 replicas,
+                null,
                 new FakeHealth() {
                     @Override
                     public boolean isConnected(NodeId node) {

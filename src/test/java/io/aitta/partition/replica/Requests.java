@@ -30,7 +30,8 @@ final class Requests {
             int hops,
             List<GetOperation> gets) {
         long now = System.nanoTime();
-        return new Replica.Read(level, now, now + nanos(limitMillis), replyTo, correlation, hops, Long.MAX_VALUE, gets);
+        return new Replica.Read(
+                level, now, now + nanos(limitMillis), replyTo, correlation, hops, Long.MAX_VALUE, new Query.Keys(gets));
     }
 
     private static long nanos(long millis) {

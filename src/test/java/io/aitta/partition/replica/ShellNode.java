@@ -183,6 +183,7 @@ final class ShellNode {
                     store,
                     disk.binlogs(),
                     replicas,
+                    null,
                     directory,
                     calls,
                     world.placements,
@@ -337,7 +338,7 @@ final class ShellNode {
                         read.correlation(),
                         read.hops(),
                         read.maxBytes(),
-                        read.gets());
+                        read.query());
             } else if (message instanceof Replica.Response) {
                 received = copyOf(message);
             } else if (message instanceof SnapshotServer.Pull pull) {

@@ -6,8 +6,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.watch.ChangeAccess;
-import io.aitta.partition.watch.ChangeRouter;
-import io.aitta.partition.watch.ChangeServer;
+import io.aitta.partition.watch.ChangeTails;
 import io.aitta.raft.Input;
 import io.aitta.raft.Input.Change;
 import io.aitta.raft.LogIndex;
@@ -162,7 +161,6 @@ class SnapshotTransferTest {
         // An entry that comes by the log shows that n1 keeps no more entries for the snapshot.
         n1.write(p, "seen", new byte[1]);
         n2.await("it follows", () -> isInstalled(p));
-        changesOn(n1);
         var response = new CompletableFuture<ChangeAccess.Response>();
         changesOn(n2).changes(p, n2.replicas.get(p).appliedIndex(), KeySpan.ALL, 1, response::complete);
 
@@ -205,8 +203,7 @@ class SnapshotTransferTest {
     }
 
     private ChangeAccess changesOn(LiveNode node) {
-        var server = ChangeServer.create(node.id, node.replicas, node.replicaContext.calls(), assignments);
-        return new ChangeRouter(node.kit.spawn(server, ChangeServer.NAME));
+        return new ChangeTails(node.router, assignments, node.kit.system().executionContext());
     }
 
     /** Uses up the bandwidth of the next minutes. */

@@ -47,7 +47,7 @@ public abstract class UnaskedPartitions implements PartitionAccess {
 
     @Override
     public CompletionStage<ChangesReply> changes(
-            PartitionId partition, long afterIndex, int maxBytes, String snapshot, long deadlineNanos) {
+            PartitionId partition, Query.Changes query, ReadLevel level, long deadlineNanos) {
         throw unexpected("reads changes");
     }
 

@@ -11,6 +11,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpan;
 import io.aitta.node.health.ClusterHealth.NodeState;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.partition.replica.FakePlacements;
@@ -23,8 +24,11 @@ import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.partition.replica.Query;
 import io.aitta.partition.replica.Replica;
+import io.aitta.partition.replica.SnapshotId;
 import io.aitta.partition.replica.Statuses;
 import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -372,19 +376,20 @@ class PartitionRouterTest {
         assertThat(attempts).allMatch(read -> read.maxBytes() == 4096);
         attempts.forEach(read -> read.replyTo().tell(new Replica.ReadTooLarge(read.correlation(), heap)));
         var first = primary.expectMessageClass(Replica.Read.class);
-        assertThat(first.gets()).isEqualTo(FakeStore.gets("large1"));
+        assertThat(first.query()).isEqualTo(new Query.Keys(FakeStore.gets("large1")));
         assertThat(first.maxBytes()).isGreaterThan(heap);
 
         // The router takes its responses in order, so it has seen both of the earlier ones when this read is done.
         var small = router.read(PARTITION, List.of(key("small")), ReadLevel.STRONG, deadline(LONG));
         var next = primary.expectMessageClass(Replica.Read.class);
-        assertThat(next.gets()).isEqualTo(FakeStore.gets("small"));
-        next.replyTo().tell(new Replica.ReadValues(next.correlation(), 4, true, N2, List.of(FakeStore.got("1", 1))));
+        assertThat(next.query()).isEqualTo(new Query.Keys(FakeStore.gets("small")));
+        next.replyTo().tell(new Replica.ReadValues(next.correlation(), 4, true, List.of(FakeStore.got("1", 1))));
         assertThat(values(small).outcomes()).hasSize(1);
         primary.expectNoMessage(Duration.ZERO);
 
-        first.replyTo().tell(new Replica.ReadValues(first.correlation(), 4, true, N2, List.of(FakeStore.got("1", 1))));
-        assertThat(primary.expectMessageClass(Replica.Read.class).gets()).isEqualTo(FakeStore.gets("large2"));
+        first.replyTo().tell(new Replica.ReadValues(first.correlation(), 4, true, List.of(FakeStore.got("1", 1))));
+        assertThat(primary.expectMessageClass(Replica.Read.class).query())
+                .isEqualTo(new Query.Keys(FakeStore.gets("large2")));
     }
 
     @Test
@@ -392,12 +397,11 @@ class PartitionRouterTest {
         placements.primary = Optional.of(N2);
         var response = router.read(PARTITION, List.of(key("a"), key("b")), ReadLevel.STRONG, deadline(LONG));
         var first = remote.get(N2).expectMessageClass(Replica.Read.class);
-        first.replyTo().tell(new Replica.ReadValues(first.correlation(), 4, true, N2, List.of(FakeStore.got("1", 1))));
+        first.replyTo().tell(new Replica.ReadValues(first.correlation(), 4, true, List.of(FakeStore.got("1", 1))));
         var second = remote.get(N2).expectMessageClass(Replica.Read.class);
-        assertThat(second.gets()).isEqualTo(FakeStore.gets("b"));
+        assertThat(second.query()).isEqualTo(new Query.Keys(FakeStore.gets("b")));
         second.replyTo()
-                .tell(new Replica.ReadValues(
-                        second.correlation(), 6, true, N2, List.of(GetOutcome.getDefaultInstance())));
+                .tell(new Replica.ReadValues(second.correlation(), 6, true, List.of(GetOutcome.getDefaultInstance())));
         assertThat(values(response).index()).isEqualTo(6);
         assertThat(values(response).outcomes()).hasSize(2);
         assertThat(values(response).value(1)).isEmpty();
@@ -472,8 +476,41 @@ class PartitionRouterTest {
         return router.read(PARTITION, List.of(key("k")), level, deadline(LONG));
     }
 
+    @Test
+    void aScanWhoseNodeIsLostExpiresOrContinuesElsewhereIfItIsRelaxed() {
+        placements.primary = Optional.of(N3);
+        long deadline = System.nanoTime() + LONG.toNanos();
+        var strict = new ScanQuery(KeySpan.ALL, null, null, 1, 1, false, "n2/7", false, false);
+        var relaxed = new ScanQuery(KeySpan.ALL, null, null, 1, 1, false, "n2/8", true, false);
+        var response = router.scan(PARTITION, strict, ReadLevel.STRONG, deadline);
+        router.scan(PARTITION, relaxed, ReadLevel.STRONG, deadline);
+        remote.get(N2).receiveSeveralMessages(2, LONG);
+
+        reachable(N2, false);
+
+        assertThat(response).succeedsWithin(LONG).isEqualTo(SnapshotId.expired(PARTITION, "n2/7"));
+        assertThat(remote.get(N3).expectMessageClass(Replica.Read.class, LONG).query())
+                .isEqualTo(relaxed.withNewSnapshot());
+    }
+
+    @Test
+    void waitingLongPollsDoNotDelayAScan() {
+        placements.primary = Optional.of(N2);
+        long deadline = System.nanoTime() + LONG.toNanos();
+        for (int i = 0; i < 1_000; i++) {
+            router.changes(
+                    PARTITION, new Query.Changes(1, KeySpan.ALL, 256 << 10, true), new ReadLevel.Live(1), deadline);
+        }
+        router.scan(
+                PARTITION,
+                new ScanQuery(KeySpan.ALL, null, null, 1, 1, false, "", false, false),
+                ReadLevel.STRONG,
+                deadline);
+        remote.get(N2).receiveSeveralMessages(1_001, LONG);
+    }
+
     private static Replica.ReadValues valuesOf(Replica.Read read, long index, boolean strong) {
-        return new Replica.ReadValues(read.correlation(), index, strong, N2, List.of(FakeStore.got("v", 1)));
+        return new Replica.ReadValues(read.correlation(), index, strong, List.of(FakeStore.got("v", 1)));
     }
 
     private static GetReply.Found values(CompletionStage<GetReply> response) {

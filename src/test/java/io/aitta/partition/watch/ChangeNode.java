@@ -7,13 +7,12 @@ import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.ReadingNode;
 import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.transport.NodeRpcClient;
 import io.aitta.raft.Membership;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,16 +20,27 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.typed.ActorRef;
 
 /** The part of a node that serves requests for changes. Several of them share an actor system and need no network. */
 final class ChangeNode {
     /** Nodes that know each other. */
     static final class Cluster implements Placements {
-        final Map<NodeId, ChangeNode> nodes = new LinkedHashMap<>();
+        final Map<NodeId, ChangeNode> nodes = new ConcurrentHashMap<>();
         final List<NodeId> holders = new CopyOnWriteArrayList<>();
         final Set<NodeId> unreachable = ConcurrentHashMap.newKeySet();
         volatile boolean gone;
+        volatile NodeId primary;
+
+        /** Makes all replicas members of a working group with this primary. */
+        void elect(ChangeNode node) {
+            primary = node.id;
+            nodes.values().forEach(each -> each.reachMajority(true));
+        }
+
+        void lose(ChangeNode node) {
+            unreachable.add(node.id);
+            nodes.values().forEach(each -> FakeReplicas.tellReachability(each.replicas, node.id, false));
+        }
 
         @Override
         public Set<PartitionId> heldBy(NodeId node) {
@@ -59,7 +69,7 @@ final class ChangeNode {
 
         @Override
         public Optional<NodeId> primaryOf(PartitionId partition) {
-            return holders.stream().findFirst();
+            return Optional.ofNullable(gone ? null : primary);
         }
 
         @Override
@@ -73,12 +83,13 @@ final class ChangeNode {
         }
     }
 
-    static final Duration TICK = Duration.ofMillis(20);
+    static final PartitionId P = new PartitionId("t", 1, 0);
 
     final NodeId id;
-    final LocalReplicas replicas = new LocalReplicas();
-    final ActorRef<ChangeServer.Command> server;
+    final LocalReplicas replicas;
     final ChangeAccess access;
+    private final Cluster cluster;
+    private final ReadingNode node;
     private final List<LocalReplica> held = new ArrayList<>();
 
     ChangeNode(String name, Cluster cluster, ActorTestKit kit) {
@@ -90,26 +101,33 @@ final class ChangeNode {
         id = new NodeId(name);
         cluster.nodes.put(id, this);
         var health = FakeHealth.where(node -> cluster.nodes.containsKey(node) && !cluster.unreachable.contains(node));
-        NodeRpcClient.Residents servers = (node, actor) -> health.isReachable(node)
-                ? Optional.of(cluster.nodes.get(node).server.unsafeUpcast())
-                : Optional.empty();
-        var timeouts = new ChangeServer.Timeouts(
-                TICK, Duration.ofMillis(100), Duration.ofMillis(100), unavailable, Duration.ofMillis(500));
-        var calls = new NodeRpcClient(id, health, servers, kit.system());
-        server = kit.spawn(ChangeServer.create(new ChangeServer.Wiring(id, replicas, cluster, calls, timeouts)));
-        access = new ChangeRouter(server);
+        this.cluster = cluster;
+        node = new ReadingNode(
+                id,
+                P,
+                cluster,
+                health,
+                (partition, to) -> cluster.nodes.get(to).node.entity()::tell,
+                kit);
+        replicas = node.replicas;
+        var timeouts = new ChangeTails.Timeouts(
+                Duration.ofSeconds(1), Duration.ofMillis(20), unavailable, Duration.ofMillis(500));
+        access = new ChangeTails(node.router, cluster, kit.system().executionContext(), timeouts);
     }
 
-    LocalReplica hold(PartitionId partition, ReplicaStore store) {
-        var replica = FakeReplicas.add(replicas, id, partition, null, store);
-        held.add(replica);
+    /** The first replica is the primary. */
+    void hold(ReplicaStore store) {
+        held.add(node.hold(store));
+        if (cluster.primary == null) {
+            cluster.primary = id;
+        }
         reachMajority(true);
-        return replica;
     }
 
     /** Lets the replicas know a primary and reach a majority, or neither. */
     void reachMajority(boolean reaches) {
-        var status = reaches ? Statuses.secondaryOf(Statuses.N3, 0) : Statuses.cutOff(0);
+        var inGroup = id.equals(cluster.primary) ? Statuses.primary(id, 0) : Statuses.secondaryOf(cluster.primary, 0);
+        var status = reaches ? inGroup : Statuses.cutOff(0);
         held.forEach(replica -> FakeReplicas.publish(replica, status));
     }
 
@@ -123,7 +141,7 @@ final class ChangeNode {
     }
 
     void drop() {
-        held.forEach(replica -> FakeReplicas.remove(replicas, replica));
+        node.drop();
         held.clear();
     }
 }

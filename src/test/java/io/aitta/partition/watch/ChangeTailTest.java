@@ -19,6 +19,7 @@ import java.util.stream.LongStream;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.TestProbe;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -29,7 +30,7 @@ class ChangeTailTest {
             "changes",
             ConfigFactory.parseString("pekko.actor.provider = local\npekko.actor.allow-java-serialization = off")
                     .withFallback(ConfigFactory.load()));
-    private static final PartitionId P = new PartitionId("t", 1, 0);
+    private static final PartitionId P = ChangeNode.P;
     /** The size of a change that is larger than what is read together. */
     private static final int LARGE = 6 * ChangeTail.READ_BYTES;
 
@@ -44,15 +45,22 @@ class ChangeTailTest {
         KIT.shutdownTestKit();
     }
 
-    private void holdOn(ChangeNode node, FakeReplicaStore replica) {
-        cluster.holders.add(node.id);
-        node.hold(P, replica);
+    /** Ends the watchers, which would poll for ever. */
+    @AfterEach
+    void dropTable() {
+        cluster.gone = true;
+        cluster.nodes.values().forEach(ChangeNode::drop);
     }
 
-    /** Holds the partition on n1 and n2, and returns a watcher on n1 that has seen the first entry. */
+    private void holdOn(ChangeNode node, FakeReplicaStore replica) {
+        cluster.holders.add(node.id);
+        node.hold(replica);
+    }
+
+    /** Holds the partition on n1 and its primary n2, and returns a watcher on n1 that has seen the first entry. */
     private Follower followHereWithACopyOn(FakeReplicaStore second) {
-        holdOn(n1, store);
         holdOn(n2, second);
+        holdOn(n1, store);
         store.set("k", "v");
         second.follow(store, 1);
         var follower = new Follower(n1.access, P, 0, KeySpan.ALL);
@@ -199,8 +207,7 @@ class ChangeTailTest {
         second.follow(store, 10);
         var follower = new Follower(n3.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(10)));
-        cluster.unreachable.add(n1.id);
-        n3.server.tell(ChangeServer.Review.INSTANCE);
+        cluster.lose(n1);
         store.set("k", "v");
         second.follow(store, 11);
         n2.notifyProgress();
@@ -250,32 +257,12 @@ class ChangeTailTest {
         holdOn(n3, third);
         var follower = new Follower(n4.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        cluster.elect(n3);
         n1.failBinlogs();
         n2.reachMajority(false);
         third.set("k", "w");
         n3.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
-    }
-
-    @Test
-    void a_replica_that_has_caught_up_again_serves_other_nodes() throws Exception {
-        var second = new FakeReplicaStore();
-        holdOn(n1, store);
-        holdOn(n2, second);
-        second.set("k", "v");
-        // Makes n1 read from n2. Nobody waits there afterwards, so no timer brings it back.
-        assertThat(where(n1).index()).isEqualTo(1);
-        Thread.sleep(5 * ChangeNode.TICK.toMillis());
-        store.follow(second, 1);
-        var requester = KIT.<ChangeAccess.Response>createTestProbe();
-        await(() -> {
-            n1.server.tell(new ChangeServer.Pull(
-                    P, store.applyState().getAppliedIndex(), KeySpan.ALL, 200, true, requester.getRef()));
-            requester.expectNoMessage(ChangeNode.TICK);
-            store.set("k", "w");
-            n1.notifyProgress();
-            requester.expectMessageClass(ChangeAccess.Response.Changed.class);
-        });
     }
 
     @Test
@@ -286,7 +273,7 @@ class ChangeTailTest {
         store.set("k", "v");
         var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
-        cluster.unreachable.add(n2.id);
+        cluster.lose(n2);
         hasty.reachMajority(false);
         awaitRejection(follower, ErrorReason.NO_QUORUM);
     }
@@ -320,6 +307,7 @@ class ChangeTailTest {
         second.follow(store, 2);
         n1.notifyProgress();
         await(() -> assertThat(follower.indexes()).containsExactly(2L));
+        cluster.elect(n2);
         cluster.holders.remove(n1.id);
         n1.drop();
         follower.resume();
@@ -343,8 +331,8 @@ class ChangeTailTest {
     @Test
     void a_replica_that_lags_for_long_is_passed_by_and_taken_again_when_it_has_caught_up() {
         var second = new FakeReplicaStore();
-        holdOn(n1, second);
         holdOn(n2, store);
+        holdOn(n1, second);
         for (int i = 1; i <= 10; i++) {
             store.set("k" + i, "v");
         }
@@ -353,7 +341,7 @@ class ChangeTailTest {
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(10).subList(6, 10)));
         second.follow(store, 10);
         n1.notifyProgress();
-        cluster.unreachable.add(n2.id);
+        cluster.lose(n2);
         second.set("more", "v");
         n1.notifyProgress();
         await(() -> assertThat(follower.indexes()).isEqualTo(upTo(11).subList(6, 11)));
@@ -366,8 +354,8 @@ class ChangeTailTest {
     @Test
     void a_watch_starts_at_another_node_while_the_local_replica_waits_for_its_first_snapshot() throws Exception {
         var copy = new FakeReplicaStore();
-        holdOn(n1, copy);
         holdOn(n2, store);
+        holdOn(n1, copy);
         for (int i = 1; i <= 20; i++) {
             store.set("k" + i, "v");
         }
@@ -387,6 +375,39 @@ class ChangeTailTest {
     }
 
     @Test
+    void a_token_beyond_the_log_does_not_hinder_other_watchers() {
+        holdOn(n1, store);
+        store.set("k", "v");
+        var forged = new Follower(n2.access, P, Long.MAX_VALUE, KeySpan.ALL);
+        var follower = new Follower(n2.access, P, 0, KeySpan.ALL);
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(1)));
+        store.set("k", "w");
+        n1.notifyProgress();
+        await(() -> assertThat(follower.indexes()).isEqualTo(upTo(2)));
+        assertThat(forged.seen).isEmpty();
+    }
+
+    @Test
+    void a_new_watch_works_after_a_forced_recovery_has_shortened_the_log() throws Exception {
+        var survivor = new FakeReplicaStore();
+        holdOn(n1, store);
+        holdOn(n2, survivor);
+        for (int i = 0; i < 10; i++) {
+            store.set("k", "v");
+        }
+        survivor.follow(store, 3);
+        new Follower(n3.access, P, where(n3).index(), KeySpan.ALL);
+        cluster.elect(n2);
+        cluster.lose(n1);
+        var follower = new Follower(n3.access, P, where(n3).index(), KeySpan.ALL);
+        for (long index = 4; index <= 5; index++) {
+            long last = survivor.set("k", "w");
+            n2.notifyProgress();
+            await(() -> assertThat(follower.indexes()).isEqualTo(upTo(last).subList(3, (int) last)));
+        }
+    }
+
+    @Test
     void a_dropped_table_ends_its_watches() {
         holdOn(n1, store);
         var here = new Follower(n1.access, P, 0, KeySpan.ALL);
@@ -396,7 +417,6 @@ class ChangeTailTest {
         await(() -> assertThat(there.seen).hasSize(1));
         cluster.gone = true;
         n1.drop();
-        n2.server.tell(ChangeServer.Review.INSTANCE);
         awaitRejection(here, ErrorReason.PARTITION_NOT_FOUND);
         awaitRejection(there, ErrorReason.PARTITION_NOT_FOUND);
     }
@@ -404,7 +424,7 @@ class ChangeTailTest {
     @Test
     void without_any_source_the_watch_is_rejected_after_a_while() {
         cluster.holders.add(n2.id);
-        cluster.unreachable.add(n2.id);
+        cluster.lose(n2);
         var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
         var follower = new Follower(hasty.access, P, 0, KeySpan.ALL);
         awaitRejection(follower, ErrorReason.NO_QUORUM);
@@ -414,7 +434,7 @@ class ChangeTailTest {
     void while_the_local_disk_hangs_a_node_that_comes_back_serves_the_changes() throws Exception {
         var second = new FakeReplicaStore();
         var follower = followHereWithACopyOn(second);
-        cluster.unreachable.add(n2.id);
+        cluster.lose(n2);
         FakeReplicas.stall(n1.replicas, true);
         // When this has completed, the tail has handled the stall.
         where(n1);
@@ -426,11 +446,12 @@ class ChangeTailTest {
 
     @Test
     void corrupt_changes_of_the_only_replica_end_only_the_watch_that_needs_them() throws Exception {
-        var current = followAfterCorruptChanges();
-        var late = new Follower(n1.access, P, 0, KeySpan.ALL);
+        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
+        var current = followAfterCorruptChanges(hasty);
+        var late = new Follower(hasty.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(store.failedReads()).isPositive());
         store.set("k", "w");
-        n1.notifyProgress();
+        hasty.notifyProgress();
         await(() -> assertThat(current.indexes()).containsExactly(2L));
         await(() -> assertThat(late.ended).isInstanceOf(ChangeAccess.Response.Rejected.class));
     }
@@ -439,7 +460,7 @@ class ChangeTailTest {
     void corrupt_changes_of_the_only_replica_end_only_that_watch_on_another_node_too() {
         holdOn(n1, store);
         store.corruptUpTo(store.set("k", "v"));
-        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(10));
+        var hasty = new ChangeNode("n4", cluster, KIT, Duration.ofSeconds(1));
         var current = new Follower(hasty.access, P, 1, KeySpan.ALL);
         var late = new Follower(hasty.access, P, 0, KeySpan.ALL);
         await(() -> assertThat(late.ended).isNotNull());
@@ -463,22 +484,21 @@ class ChangeTailTest {
 
     @Test
     void another_node_that_asks_for_corrupt_changes_does_not_stop_the_watchers_here() throws Exception {
-        var current = followAfterCorruptChanges();
-        var requester = KIT.<ChangeAccess.Response>createTestProbe();
-        n1.server.tell(new ChangeServer.Pull(P, 0, KeySpan.ALL, 200, false, requester.getRef()));
+        var current = followAfterCorruptChanges(n1);
+        var late = new Follower(new ChangeNode("n4", cluster, KIT, Duration.ofMillis(100)).access, P, 0, KeySpan.ALL);
         await(() -> assertThat(store.failedReads()).isPositive());
         store.set("k", "w");
         n1.notifyProgress();
         await(() -> assertThat(current.indexes()).containsExactly(2L));
-        requester.expectMessageClass(ChangeAccess.Response.Rejected.class, Duration.ofSeconds(20));
+        awaitRejection(late, ErrorReason.NO_PRIMARY);
     }
 
-    /** Returns a watcher on n1 that waits for the second entry. The changes of the first one cannot be read. */
-    private Follower followAfterCorruptChanges() throws Exception {
-        holdOn(n1, store);
+    /** Returns a watcher that waits for the second entry. The changes of the first one cannot be read. */
+    private Follower followAfterCorruptChanges(ChangeNode node) throws Exception {
+        holdOn(node, store);
         store.corruptUpTo(store.set("k", "v"));
-        var follower = new Follower(n1.access, P, 1, KeySpan.ALL);
-        where(n1);
+        var follower = new Follower(node.access, P, 1, KeySpan.ALL);
+        where(node);
         return follower;
     }
 
@@ -503,13 +523,15 @@ class ChangeTailTest {
             idle.add(new Follower(n1.access, P, 1, i % 2 == 0 ? KeySpan.ALL : key("key-" + i)));
         }
         where(n1);
-        int before = store.reads();
+        assertThat(store.reads()).isZero();
         idle.forEach(Follower::withdraw);
         where(n1);
         store.set("k", "w");
         n1.notifyProgress();
         where(n1);
         assertThat(idle).allMatch(follower -> follower.seen.isEmpty());
-        assertThat(store.reads()).isEqualTo(before);
+        assertThat(store.reads())
+                .as("only the long poll that was in flight reads")
+                .isLessThanOrEqualTo(1);
     }
 }

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A watcher that replays the entries of a real store gets the same content as the store. */
 @Timeout(120)
 class StoredChangesTest {
-    private static final PartitionId P = new PartitionId("t", 1, 0);
+    private static final PartitionId P = ChangeNode.P;
     private static final List<String> KEYS = List.of("a1", "a2", "b1", "b2", "b3", "c1");
 
     @TempDir
@@ -56,11 +56,12 @@ class StoredChangesTest {
         here = new ChangeNode("n1", cluster, kit);
         elsewhere = new ChangeNode("n2", cluster, kit);
         cluster.holders.add(here.id);
-        here.hold(P, binlog);
+        here.hold(binlog);
     }
 
     @AfterEach
     void end() {
+        cluster.gone = true;
         kit.shutdownTestKit();
         store.close();
     }

@@ -1,4 +1,4 @@
-package io.aitta.partition.routing;
+package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static io.aitta.partition.replica.Statuses.N1;
@@ -8,22 +8,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.aitta.common.NodeId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.node.health.HealthMonitor;
 import io.aitta.node.health.LiveHealth;
-import io.aitta.partition.replica.FakeReplicas;
-import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
-import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.replica.UnaskedPartitions;
-import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -37,6 +30,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.ActorRefResolver;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Join;
 import org.junit.jupiter.api.AfterAll;
@@ -58,7 +53,7 @@ class ScanBetweenNodesTest {
     private static ActorTestKit holding;
     private static RocksStore store;
     private static ReplicaStore rows;
-    private static ScanRouter router;
+    private static PartitionRouter router;
 
     @BeforeAll
     static void start() {
@@ -68,13 +63,16 @@ class ScanBetweenNodesTest {
         holding = ActorTestKit.create("scans", config(portOfN2));
         store = RocksStore.open(directory, 8 << 20, 4 << 20);
         rows = store.replica(PARTITION);
-        var held = new LocalReplicas();
-        var replica = FakeReplicas.add(
-                held, N2, PARTITION, holding.<Replica.Command>createTestProbe().getRef(), rows);
-        FakeReplicas.publish(replica, Statuses.primary(N2, 0));
+        var placements = new FakePlacements();
+        placements.elsewhere = true;
+        var holder =
+                new ReadingNode(N2, PARTITION, placements, portOfN2.start(holding, Optional::empty), null, holding);
+        holder.hold(rows).publish(Statuses.primary(N2, 0));
+        ActorRef<Replica.Command> remote = ActorRefResolver.get(asking.system())
+                .resolveActorRef(ActorRefResolver.get(holding.system()).toSerializationFormat(holder.entity()));
         var knownToN1 = portOfN1.start(asking, Optional::empty);
-        router(N2, holding, held, portOfN2.start(holding, Optional::empty));
-        router = router(N1, asking, new LocalReplicas(), knownToN1);
+        router =
+                new ReadingNode(N1, PARTITION, placements, knownToN1, (partition, node) -> remote::tell, asking).router;
         var seed = Cluster.get(holding.system()).selfMember().address();
         Cluster.get(holding.system()).manager().tell(new Join(seed));
         Cluster.get(asking.system()).manager().tell(new Join(seed));
@@ -122,7 +120,7 @@ class ScanBetweenNodesTest {
     @Test
     void theLargestPageArrives() {
         var small = new ArrayList<byte[]>();
-        for (int i = 0; i < LocalScans.MAX_ROWS - 1; i++) {
+        for (int i = 0; i < BulkReads.MAX_ROWS - 1; i++) {
             // Together, these rows are slightly smaller than a page may be, so that one more row fits.
             small.add(Operations.set(utf8(String.format("k%010d", i)), ByteString.copyFrom(new byte[85]), null));
         }
@@ -136,9 +134,9 @@ class ScanBetweenNodesTest {
         set("m", "after it");
 
         var page = page(query(null, Integer.MAX_VALUE, ""));
-        assertThat(page.rows().rows()).hasSize(LocalScans.MAX_ROWS);
-        assertThat(bytes(page)).isGreaterThan(LocalScans.MAX_BYTES - 200 + LARGEST_VALUE);
-        assertThat(page.rows().rows().get(LocalScans.MAX_ROWS - 1).value().bytes())
+        assertThat(page.rows().rows()).hasSize(BulkReads.MAX_ROWS);
+        assertThat(bytes(page)).isGreaterThan(BulkReads.MAX_BYTES - 200 + LARGEST_VALUE);
+        assertThat(page.rows().rows().get(BulkReads.MAX_ROWS - 1).value().bytes())
                 .isEqualTo(large);
         assertThat(keys(page(query(page.rows().next(), 10, page.snapshot())))).containsExactly("m");
     }
@@ -160,22 +158,6 @@ class ScanBetweenNodesTest {
         var counted = (CountReply.Counted)
                 join(router.count(PARTITION, KeySpan.ofPrefix(utf8("b")), ReadLevel.STRONG, deadline()));
         assertThat(counted.estimate().keys()).isEqualTo(1);
-    }
-
-    /** Starts a router as a node does. The cluster tells it which nodes can be reached, and where. */
-    private static ScanRouter router(NodeId self, ActorTestKit kit, LocalReplicas replicas, HealthMonitor health) {
-        health.onNodeChanged(node -> FakeReplicas.tellReachability(replicas, node, health.isReachable(node)));
-        var calls = new NodeRpcClient(self, health, kit.system());
-        replicas.onLost(calls::lost);
-        var scans = LocalScans.create(self, replicas, new ScanSettings(Duration.ofSeconds(30), 8), kit.system());
-        kit.spawn(ScanServer.create(scans), ScanServer.NAME);
-        return new ScanRouter(
-                self,
-                scans,
-                calls,
-                new UnaskedPartitions() {},
-                new ResponseWindow(1),
-                (partition, level) -> Optional.of(N2));
     }
 
     private static Config config(LiveHealth port) {

@@ -1,4 +1,4 @@
-package io.aitta.partition.routing;
+package io.aitta.partition.replica;
 
 import io.aitta.node.config.Settings;
 import java.time.Duration;

@@ -1,4 +1,4 @@
-package io.aitta.partition.routing;
+package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
-import io.aitta.partition.routing.OpenScans.Snapshot;
-import io.aitta.partition.routing.OpenScans.Taken;
+import io.aitta.partition.replica.OpenScans.Snapshot;
+import io.aitta.partition.replica.OpenScans.Taken;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.storage.rocksdb.ContentDigest;
 import io.aitta.storage.rocksdb.ReplicaStore;

@@ -1,6 +1,5 @@
-package io.aitta.partition.routing;
+package io.aitta.partition.replica;
 
-import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -8,8 +7,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
-import io.aitta.node.config.CborMessage;
-import io.aitta.partition.replica.ChangeLog;
+import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -45,35 +43,37 @@ class ScanMessagesTest {
 
     @Test
     void scanMessagesSurviveSerialization() {
-        var requester = KIT.<CborMessage>createTestProbe().getRef();
+        var requester = KIT.<Replica.Response>createTestProbe().getRef();
         var span = new KeySpan(utf8("a"), ByteString.EMPTY);
-        for (var level : List.of(ReadLevel.STRONG, new ReadLevel.Session(4), new ReadLevel.Eventual(5))) {
-            var query = new ScanQuery(span, null, utf8("b"), 7, 8, true, "n1/9", true, true);
-            survives(new ScanServer.Scan(PARTITION, level, query, 9, requester));
-            survives(new ScanServer.ReadChanges(PARTITION, level, 5, 6, 7, requester));
-            survives(new ScanServer.Count(PARTITION, level, span, requester));
+        for (Query query : List.of(
+                new ScanQuery(span, null, utf8("b"), 7, 8, true, "n1/9", true, true),
+                new Query.Changes(5, span, 6, true),
+                new Query.Count(span),
+                new Query.Release("n1/3"))) {
+            var read = new Replica.Read(new ReadLevel.Live(4), 0, 0, requester, 1, 2, 3, query);
+            var back = KIT.serializationTestKit().verifySerialization(read, false);
+            assertThat(back.query()).isEqualTo(query);
+            assertThat(back.level()).isEqualTo(read.level());
         }
-        survives(new ScanServer.Release(PARTITION, 3));
         var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));
         var entry = new ChangeLog.Changed(
                 4, StoredChanges.newBuilder().addChanges(change).build());
-        survives(new ChangesReply.Page(new ChangeLog.Changes(List.of(entry), 5), "n1/3", 6, 7, 8));
-        survives(new ChangesReply.Forgotten());
+        survives(new ChangesReply.Page(new ChangeLog.Changes(List.of(entry), 5), 6, 7, 8));
+        survives(new ChangesReply.Kept(1, 2));
         survives(new CountReply.Counted(new ReplicaStore.Estimate(1, 2, true), 3));
-        survives(new ScanServer.NoSnapshot());
         survives(new Rejection(ErrorReason.OVERLOADED, "sentence"));
     }
 
-    private static void survives(Object message) {
-        KIT.serializationTestKit().verifySerialization(message, true);
+    private static void survives(BulkReply reply) {
+        KIT.serializationTestKit().verifySerialization(new Replica.ReadResult(1, 2, reply), true);
     }
 
     @Test
     @Tag("slow")
     void theLargestPageFitsAMessageBetweenNodes() {
         var rows = new ArrayList<ReplicaStore.Row>();
-        var key = ByteString.copyFrom(new byte[LocalScans.MAX_BYTES / LocalScans.MAX_ROWS]);
-        for (int i = 0; i < LocalScans.MAX_ROWS; i++) {
+        var key = ByteString.copyFrom(new byte[BulkReads.MAX_BYTES / BulkReads.MAX_ROWS]);
+        for (int i = 0; i < BulkReads.MAX_ROWS; i++) {
             byte[] value = new byte[i == 0 ? 512 << 10 : 0];
             rows.add(new ReplicaStore.Row(
                     key,
@@ -87,9 +87,13 @@ class ScanMessagesTest {
                 Long.MAX_VALUE,
                 Long.MAX_VALUE,
                 Long.MAX_VALUE);
-        var bytes = SerializationExtension.get(KIT.system()).serialize(page).get();
+        var message = new Replica.ReadResult(Long.MAX_VALUE, Long.MAX_VALUE, page);
+        var bytes = SerializationExtension.get(KIT.system()).serialize(message).get();
         assertThat(bytes.length).isLessThan(SizeLimits.FRAME - (64 << 10));
-        var back = KIT.serializationTestKit().verifySerialization(page, false).rows();
+        var back = ((ScanReply.Page) KIT.serializationTestKit()
+                        .verifySerialization(message, false)
+                        .reply())
+                .rows();
         assertThat(back.next()).isEqualTo(next);
         assertThat(back.rows()).hasSameSizeAs(rows);
         for (int i = 0; i < rows.size(); i++) {

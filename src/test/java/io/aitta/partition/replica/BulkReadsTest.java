@@ -1,29 +1,19 @@
-package io.aitta.partition.routing;
+package io.aitta.partition.replica;
 
 import static io.aitta.partition.replica.FakePlacements.PARTITION;
 import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.node.config.CborMessage;
 import io.aitta.node.health.FakeHealth;
-import io.aitta.partition.replica.FakeReplicas;
-import io.aitta.partition.replica.LocalReplica;
-import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
-import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
-import io.aitta.partition.replica.Replica;
-import io.aitta.partition.replica.Statuses;
-import io.aitta.partition.replica.UnaskedPartitions;
-import io.aitta.partition.transport.NodeRpcClient;
-import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -34,24 +24,21 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Random;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
-import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Scans of a replica on the same node, with a real store. */
-class ScanRouterTest {
+class BulkReadsTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             "scans",
             com.typesafe.config.ConfigFactory.parseString(
@@ -64,33 +51,27 @@ class ScanRouterTest {
     @TempDir
     Path directory;
 
-    private final LocalReplicas replicas = new LocalReplicas();
+    /** Stands for the primary on n2, which rejects whatever it gets. */
+    private final ReplicaRefs.Ref other = read -> ((Replica.Read) read).reject(ErrorReason.OVERLOADED, "n2 was asked");
+
+    private final ReadingNode node = new ReadingNode(
+            N1, PARTITION, new FakePlacements(), FakeHealth.where(Statuses.N2::equals), (partition, id) -> other, KIT);
+    private final PartitionRouter router = node.router;
     private RocksStore store;
     private ReplicaStore rows;
     private LocalReplica replica;
-    /** Serves the read with which a scan begins. */
-    private final Reads reads = new Reads();
-
-    private ScanRouter router;
-    private ActorRef<ScanServer.Command> server;
 
     @BeforeEach
     void open() {
         store = RocksStore.open(directory, 8 << 20, 4 << 20);
         rows = store.replica(PARTITION);
-        replica = FakeReplicas.add(
-                replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), rows);
+        replica = node.hold(rows);
         FakeReplicas.publish(replica, Statuses.primary(N1, 0));
-        var scans = LocalScans.create(N1, replicas, new ScanSettings(Duration.ofSeconds(30), 2), KIT.system());
-        var calls = new NodeRpcClient(N1, new FakeHealth(), KIT.system());
-        router = new ScanRouter(N1, scans, calls, reads, new ResponseWindow(1), (partition, level) -> Optional.empty());
-        server = KIT.spawn(ScanServer.create(scans));
-        eventually(() -> scan(query(KeySpan.ALL, null, 1, "", false), ReadLevel.STRONG) instanceof ScanReply.Page);
     }
 
     @AfterEach
     void close() {
-        KIT.stop(server);
+        node.drop();
         store.close();
     }
 
@@ -178,25 +159,27 @@ class ScanRouterTest {
         set("a", "1");
         set("b", "1");
         var first = page(query(KeySpan.ALL, null, 1, "", false));
-        FakeReplicas.remove(replicas, replica);
+        node.drop();
         var gone = scan(query(KeySpan.ALL, first.rows().next(), 1, first.snapshot(), false), ReadLevel.STRONG);
         assertThat(((Rejection) gone).reason()).isEqualTo(ErrorReason.SCAN_EXPIRED);
     }
 
     @Test
-    void aSnapshotThatOutlivesItsReplicaIsGone() {
-        var openScans = new OpenScans(1, Duration.ofSeconds(30), System::nanoTime);
-        var snapshot = ((OpenScans.Taken.Yours) openScans.open(PARTITION)).snapshot();
-        openScans.giveBack(snapshot);
-        var requester = KIT.<CborMessage>createTestProbe();
-        var ask = new ScanServer.Scan(
-                PARTITION,
-                ReadLevel.STRONG,
-                query(KeySpan.ALL, null, 1, "", false),
-                snapshot.number(),
-                requester.getRef());
-        new LocalScans(N1, new LocalReplicas(), openScans, Runnable::run).respond(ask, requester.getRef()::tell);
-        requester.expectMessage(new ScanServer.NoSnapshot());
+    void aPageThatWasForwardedFromTheNodeOfItsSnapshotIsNotReadFromAnotherSnapshot() {
+        set("a", "1");
+        set("b", "1");
+        String elsewhere =
+                page(query(KeySpan.ALL, null, 1, "", false)).snapshot().replace("n1/", "n2/");
+        var requester = KIT.<Replica.Response>createTestProbe();
+        long now = System.nanoTime();
+        var query = query(KeySpan.ALL, null, 1, elsewhere, false);
+        node.entity()
+                .tell(new Replica.Read(
+                        ReadLevel.STRONG, now, now + TimeUnit.SECONDS.toNanos(20), requester.getRef(), 1, 1, 1, query));
+        assertThat(requester
+                        .expectMessageClass(Replica.ReadResult.class, Duration.ofSeconds(20))
+                        .reply())
+                .isEqualTo(SnapshotId.expired(PARTITION, elsewhere));
     }
 
     @Test
@@ -213,28 +196,56 @@ class ScanRouterTest {
     }
 
     @Test
-    void aLeaseThatHasLapsedIsRenewedByAReadBeforeAStrongScan() {
+    void aLeaseThatHasLapsedIsRenewedBeforeAStrongScan() {
         set("a", "1");
-        FakeReplicas.publish(replica, Statuses.secondaryOf(N1, 1));
-        reads.onRead = level -> FakeReplicas.publish(replica, Statuses.primary(N1, 1));
+        FakeReplicas.publish(replica, Statuses.primary(N1, 1, System.nanoTime() - 1));
+        node.onLeaseRequest = () -> FakeReplicas.publish(replica, Statuses.primary(N1, 1));
         assertThat(keys(page(query(KeySpan.ALL, null, 10, "", false)))).containsExactly("a");
     }
 
     @Test
-    void aScanIsRejectedAsItsReadIs() {
-        reads.response = new Rejection(ErrorReason.NO_QUORUM, "only a minority");
-        assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
-                .isEqualTo(new Rejection(ErrorReason.NO_QUORUM, "only a minority"));
+    void aStrongScanIsRejectedWithoutAMajority() {
+        replica.publish(Statuses.cutOff(0));
+        assertThat(((Rejection) scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG)).reason())
+                .isEqualTo(ErrorReason.NO_QUORUM);
     }
 
     @Test
-    void thePrimaryIsAskedIfASecondaryIsTooStaleAfterEachRead() {
+    void thePrimaryIsAskedIfASecondaryIsTooStale() {
         set("a", "1");
-        reads.onRead = level -> FakeReplicas.publish(
-                replica,
-                level.equals(ReadLevel.STRONG) ? Statuses.primary(N1, 1) : Statuses.secondaryOf(Statuses.N2, 1));
+        replica.publish(Statuses.secondaryOf(Statuses.N2, 1));
         assertThat(scan(query(KeySpan.ALL, null, 10, "", false), new ReadLevel.Eventual(1)))
-                .isInstanceOf(ScanReply.Page.class);
+                .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aPrimaryThatIsDeposedWhileItTakesTheSnapshotForwardsTheScan(boolean isLeasedAtFirst) {
+        set("a", "1");
+        before("view", () -> replica.publish(Statuses.secondaryOf(Statuses.N2, 1)));
+        if (!isLeasedAtFirst) {
+            // The replica's actor starts the scan instead of the calling thread.
+            replica.publish(Statuses.primary(N1, 1, System.nanoTime() - 1));
+            node.onLeaseRequest = () -> {
+                node.onLeaseRequest = () -> {};
+                replica.publish(Statuses.primary(N1, 1));
+            };
+        }
+        assertThat(scan(query(KeySpan.ALL, null, 10, "", false), ReadLevel.STRONG))
+                .isEqualTo(new Rejection(ErrorReason.OVERLOADED, "n2 was asked"));
+    }
+
+    /** Replaces the replica by a primary whose store runs an action before each call of a method. */
+    private void before(String name, Runnable action) {
+        node.drop();
+        replica = node.hold((ReplicaStore) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {ReplicaStore.class}, (store, method, arguments) -> {
+                    if (method.getName().equals(name)) {
+                        action.run();
+                    }
+                    return method.invoke(rows, arguments);
+                }));
+        replica.publish(Statuses.primary(N1, 2));
     }
 
     @Test
@@ -250,17 +261,7 @@ class ScanRouterTest {
     @Test
     void theIndexOfACountIsNotOlderThanWhatWasCounted() {
         set("a", "1");
-        var busy = (ReplicaStore) Proxy.newProxyInstance(
-                getClass().getClassLoader(), new Class<?>[] {ReplicaStore.class}, (store, method, arguments) -> {
-                    if (method.getName().equals("estimate")) {
-                        set("b", "1");
-                    }
-                    return method.invoke(rows, arguments);
-                });
-        FakeReplicas.remove(replicas, replica);
-        replica = FakeReplicas.add(
-                replicas, N1, PARTITION, KIT.<Replica.Command>createTestProbe().getRef(), busy);
-        FakeReplicas.publish(replica, Statuses.primary(N1, 2));
+        before("estimate", () -> set("b", "1"));
         var counted = (CountReply.Counted) count(ReadLevel.STRONG);
         assertThat(counted.estimate().keys()).isEqualTo(2);
         assertThat(counted.index()).isEqualTo(2);
@@ -356,33 +357,7 @@ class ScanRouterTest {
         return stage.toCompletableFuture().orTimeout(30, TimeUnit.SECONDS).join();
     }
 
-    private static void eventually(java.util.function.BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(20);
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime() - deadline)
-                    .as("it should have come true by now")
-                    .isNegative();
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
-        }
-    }
-
     private static ByteString utf8(String text) {
         return ByteString.copyFromUtf8(text);
-    }
-
-    /**
-     * Names this node for every read unless a test says otherwise, so the scan itself must check that the replica may
-     * serve it.
-     */
-    private static final class Reads extends UnaskedPartitions {
-        volatile Consumer<ReadLevel> onRead = level -> {};
-        volatile GetReply response = new GetReply.Found(List.of(), 0, N1);
-
-        @Override
-        public CompletionStage<GetReply> get(
-                PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
-            onRead.accept(level);
-            return CompletableFuture.completedFuture(response);
-        }
     }
 }

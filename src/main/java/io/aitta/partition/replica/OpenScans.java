@@ -1,4 +1,4 @@
-package io.aitta.partition.routing;
+package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -151,10 +151,6 @@ final class OpenScans {
 
     synchronized void endAllOf(PartitionId partition) {
         endAll(snapshot -> snapshot.partition.equals(partition));
-    }
-
-    synchronized void endAll() {
-        endAll(snapshot -> true);
     }
 
     synchronized void endUnused() {

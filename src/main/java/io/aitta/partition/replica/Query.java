@@ -1,0 +1,34 @@
+package io.aitta.partition.replica;
+
+import io.aitta.kv.KeySpan;
+import io.aitta.partition.replica.PartitionAccess.ScanQuery;
+import io.aitta.proto.record.v1.GetOperation;
+import java.util.List;
+
+/** What a {@link Replica.Read} asks for. All kinds are routed, forwarded and checked for freshness alike. */
+public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.Changes, Query.Release {
+    /** The {@link SnapshotId} of an open scan, whose node alone can serve the query. Empty: the read level decides. */
+    default String snapshot() {
+        return "";
+    }
+
+    /** Values, or read-only Redis commands. All other queries are for {@link BulkReads}. */
+    record Keys(List<GetOperation> gets) implements Query {}
+
+    record Count(KeySpan span) implements Query {}
+
+    /**
+     * The changes that entries after a log index made in a span.
+     *
+     * @param after at least 0, or {@link #INDEX_ONLY}
+     * @param maxBytes approximate maximum size; the changes of one entry are never split
+     * @param longPoll whether a replica without such entries waits for one, for up to half the time until the deadline
+     */
+    record Changes(long after, KeySpan span, int maxBytes, boolean longPoll) implements Query {
+        /** Asks only for the range of changes that are retained. */
+        public static final long INDEX_ONLY = -1;
+    }
+
+    /** Closes a snapshot. The response is SCAN_EXPIRED, as for all later queries of it. */
+    record Release(String snapshot) implements Query {}
+}

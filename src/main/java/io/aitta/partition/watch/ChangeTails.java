@@ -1,0 +1,55 @@
+package io.aitta.partition.watch;
+
+import io.aitta.common.PartitionId;
+import io.aitta.kv.KeySpan;
+import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.Placements;
+import io.aitta.partition.replica.Query;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** Has one {@link ChangeTail} for each partition that is watched on this node. Thread-safe. */
+public final class ChangeTails implements ChangeAccess {
+    /**
+     * @param read the deadline of a read; a long poll waits for half of it
+     * @param retry the pause after a read has failed
+     * @param unavailable how long reads may fail before the requests are rejected
+     * @param idle a tail that has no requests is dropped if it has none this much later either
+     */
+    record Timeouts(Duration read, Duration retry, Duration unavailable, Duration idle) {
+        static final Timeouts NORMAL = new Timeouts(
+                Duration.ofSeconds(5), Duration.ofMillis(500), Duration.ofSeconds(10), Duration.ofSeconds(1));
+    }
+
+    private final Map<PartitionId, ChangeTail> tails = new ConcurrentHashMap<>();
+    private final Function<PartitionId, ChangeTail> newTail;
+
+    public ChangeTails(PartitionAccess partitions, Placements placements, Executor executor) {
+        this(partitions, placements, executor, Timeouts.NORMAL);
+    }
+
+    ChangeTails(PartitionAccess partitions, Placements placements, Executor executor, Timeouts timeouts) {
+        newTail = id -> new ChangeTail(id, partitions, placements, executor, timeouts, idle -> tails.remove(id, idle));
+    }
+
+    @Override
+    public Asked where(PartitionId partition, Consumer<Response> then) {
+        return ask(partition, new ChangeRequest(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, then));
+    }
+
+    @Override
+    public Asked changes(PartitionId partition, long afterIndex, KeySpan span, int maxBytes, Consumer<Response> then) {
+        if (afterIndex < 0) {
+            throw new IllegalArgumentException("a log index is at least 0, not " + afterIndex);
+        }
+        return ask(partition, new ChangeRequest(afterIndex, span, maxBytes, then));
+    }
+
+    private Asked ask(PartitionId partition, ChangeRequest request) {
+        return tails.computeIfAbsent(partition, newTail).ask(request);
+    }
+}

@@ -1,0 +1,101 @@
+package io.aitta.partition.replica;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.node.health.ClusterHealth;
+import io.aitta.node.metrics.ReplicaMetrics;
+import io.aitta.partition.routing.PartitionRouter;
+import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.raft.Input;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.Store;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.Optional;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+
+/**
+ * The real read path of a node for one partition: its router, its replica's actor and its bulk reads. There is no Raft:
+ * the test changes the store, and publishes the replica's status.
+ */
+public final class ReadingNode {
+    public final LocalReplicas replicas = new LocalReplicas();
+    public final PartitionRouter router;
+    /** Runs when the replica asks its log to renew the lease. */
+    volatile Runnable onLeaseRequest = () -> {};
+
+    private final ActorTestKit kit;
+    private final PartitionId partition;
+    private final ReplicaContext context;
+    private volatile ReplicaStore rows;
+    private volatile ActorRef<Replica.Command> entity;
+
+    public ReadingNode(
+            NodeId id,
+            PartitionId partition,
+            Placements placements,
+            ClusterHealth health,
+            ReplicaRefs others,
+            ActorTestKit kit) {
+        this.kit = kit;
+        this.partition = partition;
+        ReplicaRefs refs = (asked, node) -> node.equals(id) ? entity::tell : others.of(asked, node);
+        var bulkReads = new BulkReads(replicas, new ScanSettings(Duration.ofSeconds(30), 2), kit.system());
+        router = new PartitionRouter(
+                id, replicas, placements, refs, bulkReads, new NodeRpcClient(id, health, kit.system()));
+        router.setResponseHandler(kit.spawn(router.behavior()));
+        // A replica's actor asks the store only for its rows.
+        var store = (Store) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Store.class}, (proxy, method, arguments) -> rows);
+        var limits = new ReplicaContext.ReplicaLimits(1, 1, 100, 1, 1, 1 << 20, 1, Duration.ZERO);
+        context = new ReplicaContext(
+                id,
+                null,
+                limits,
+                null,
+                store,
+                null,
+                replicas,
+                bulkReads,
+                health,
+                null,
+                placements,
+                refs,
+                null,
+                (same, term) -> {},
+                bound -> 0,
+                ReplicaMetrics.none());
+        entity = kit.spawn(AbsentReplica.create(partition, context, ref -> {}));
+    }
+
+    /** Receives the partition's requests on this node. */
+    public ActorRef<Replica.Command> entity() {
+        return entity;
+    }
+
+    public LocalReplica hold(ReplicaStore store) {
+        rows = store;
+        Behavior<ReplicaLog.Command> log = Behaviors.receiveMessage(message -> {
+            if (message.equals(new ReplicaLog.Decide(new Input.ConfirmLease()))) {
+                onLeaseRequest.run();
+            }
+            return Behaviors.same();
+        });
+        entity = kit.spawn(Replica.create(partition, context, ref -> {}, (id, same, local, writes) -> log));
+        var replica = kit.createTestProbe()
+                .awaitAssert(
+                        Duration.ofSeconds(20), Duration.ofMillis(1), () -> Optional.ofNullable(replicas.get(partition))
+                                .orElseThrow());
+        replica.changes().open(store instanceof FakeReplicaStore binlog ? binlog : new FakeReplicaStore());
+        return replica;
+    }
+
+    public void drop() {
+        var stopping = entity;
+        entity = kit.spawn(AbsentReplica.create(partition, context, ref -> {}));
+        kit.stop(stopping, Duration.ofSeconds(20));
+    }
+}

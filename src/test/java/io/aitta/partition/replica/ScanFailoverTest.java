@@ -5,10 +5,12 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.Input;
 import io.aitta.storage.journal.StalledDisk;
 import java.util.List;
@@ -40,7 +42,7 @@ class ScanFailoverTest extends LiveGroup {
     @Test
     void whenItsBinlogHasFailed() {
         old.journal.close();
-        old.replicas.get(P).decide(new Input.Propose(new byte[0]));
+        old.replicas.get(P).decide(new Input.Propose(EffectsCodec.encode(Effects.newBuilder())));
         awaitTakeOver();
         nodes.forEach(ScanFailoverTest::assertScans);
     }

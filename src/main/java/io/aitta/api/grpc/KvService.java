@@ -97,8 +97,7 @@ record KvService(
     }
 
     /**
-     * Validates and encodes a call of a streaming session without sending it, so that {@link CallBatch} can send it
-     * together with others.
+     * Validates and encodes a call of a streaming session without sending it, for {@link PipelineCalls}.
      *
      * @return empty if the call is not for a single partition
      */

@@ -8,6 +8,7 @@ import io.aitta.api.RequestRecorder;
 import io.aitta.proto.v1.PipelineResult;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * One call of a streaming session that waits for its response. If two responses arrive, the first one counts.
@@ -75,6 +76,15 @@ final class PendingCall extends AtomicReference<PipelineResult> {
         if (compareAndSet(null, reply.build())) {
             recorder.failed(context, error);
             responded.accept(this);
+        }
+    }
+
+    /** Completes the call with the supplier's response, or with the exception that it throws. */
+    void respondWith(Supplier<Message> response) {
+        try {
+            respond(response.get());
+        } catch (RuntimeException failure) {
+            fail(failure);
         }
     }
 }

@@ -8,6 +8,7 @@ import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
+import io.aitta.api.keys.PartitionRequest;
 import io.aitta.node.config.GrpcSettings;
 import io.aitta.node.metrics.RequestMetrics;
 import io.aitta.partition.replica.PartitionAccess;
@@ -22,8 +23,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * Executes the calls of streaming sessions. Calls for one partition are sent to it together, see {@link CallBatch}.
- * Every other call goes to the same method as a single gRPC call. Thread-safe.
+ * Executes the calls of streaming sessions. Reads of one key are batched ({@link ReadBatch}), and writes to one partition
+ * go straight to it. Every other call goes to the same method as a unary gRPC call. Thread-safe.
  */
 final class PipelineCalls {
     /**
@@ -102,7 +103,7 @@ final class PipelineCalls {
      */
     void begin(List<PipelineStage.OpenedCall> calls, GrpcAuthorizer.Rights rights, Account account) {
         long now = System.nanoTime();
-        var batch = new CallBatch(partitions, account.reserve());
+        var batch = new ReadBatch(partitions, account.reserve());
         for (var opened : calls) {
             try {
                 begin(
@@ -116,7 +117,7 @@ final class PipelineCalls {
                 opened.call().fail(failure);
             }
         }
-        batch.begin();
+        batch.flush();
     }
 
     private void begin(
@@ -125,7 +126,7 @@ final class PipelineCalls {
             PendingCall open,
             GrpcAuthorizer.Rights rights,
             Account account,
-            CallBatch batch) {
+            ReadBatch batch) {
         Method method = methods.get(message.getRequestCase());
         if (method == null) {
             throw ApiException.inField(
@@ -135,13 +136,23 @@ final class PipelineCalls {
         }
         var request = (Message) message.getField(method.request);
         rights.admit(method.rpc.permission, request);
-        var prepared = kv.apply(call).prepare(message);
-        if (prepared.isPresent()) {
-            batch.add(prepared.get(), call, open);
+        var prepared = kv.apply(call).prepare(message).orElse(null);
+        if (prepared instanceof PartitionRequest.Read<?> read) {
+            batch.add(read, call, open);
+            return;
+        }
+        if (prepared instanceof PartitionRequest.Write<?> write) {
+            write.describe(call.context());
+            partitions.writeAll(
+                    write.target().partition(),
+                    List.of(write.content()),
+                    write.acknowledgement(),
+                    call.deadlineNanos(),
+                    (position, reply) -> open.respondWith(() -> write.response(reply, call)));
             return;
         }
         // Calls that came before this one must begin before it.
-        batch.begin();
+        batch.flush();
         call.context().setTable(method.rpc.tableOf(request));
         var memory = account.reserve();
         memory.requireOpen();

@@ -32,9 +32,6 @@ public sealed interface PartitionRequest<R extends Message> {
     /** The part of this request that the partition gets: the operation of a write, or the key of a read. */
     byte[] content();
 
-    /** Whether one message to the partition may carry both requests. */
-    boolean mayJoin(PartitionRequest<?> other);
-
     /** Adds what is known about this request to its context. */
     void describe(RequestContext context);
 
@@ -52,11 +49,6 @@ public sealed interface PartitionRequest<R extends Message> {
             Outcome onlyOrdered,
             BiFunction<ResponseHeader, Outcome, R> toResponse)
             implements PartitionRequest<R> {
-        @Override
-        public boolean mayJoin(PartitionRequest<?> other) {
-            return other instanceof Write<?> write && write.acknowledgement == acknowledgement;
-        }
-
         @Override
         public void describe(RequestContext context) {
             context.setWrite(target.partition(), content);
@@ -82,11 +74,6 @@ public sealed interface PartitionRequest<R extends Message> {
     record Read<R extends Message>(
             Target target, byte[] content, ReadLevel level, BiFunction<ResponseHeader, Optional<Value>, R> toResponse)
             implements PartitionRequest<R> {
-        @Override
-        public boolean mayJoin(PartitionRequest<?> other) {
-            return other instanceof Read<?> read && read.level.equals(level);
-        }
-
         @Override
         public void describe(RequestContext context) {
             context.setKey(target.partition(), content);

@@ -38,8 +38,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Sends this node's requests to the replicas of partitions, and receives the responses. If a replica of this node may
  * serve a read, the calling thread does so immediately. Everything else is sent to a replica, and waits here for the
- * response. One timer checks the deadlines of all waiting requests of the node. The writes of one call to a partition
- * wait as one request.
+ * response. One timer checks the deadlines of all waiting requests of the node. Requests that reach a partition in
+ * the same round are sent as one ({@link Coalescer}).
  *
  * <p>Scans, counts and changes are reads too ({@link Query}). They differ in two ways: {@link BulkReads} serves them on its
  * own threads, and the later pages of a scan go to the node that has its snapshot.
@@ -77,6 +77,10 @@ public final class PartitionRouter implements PartitionAccess {
             new ResponseWindow(Runtime.getRuntime().maxMemory() / 16);
     private final ResponseWindow largeReads =
             new ResponseWindow(Runtime.getRuntime().maxMemory() / 32);
+    private final Coalescer<WriteCall> outgoingWrites =
+            new Coalescer<>(this::nowNanos, group -> sendWrites(WriteCall.merge(group)));
+    private final Coalescer<PendingRequest.KeyRead> outgoingReads =
+            new Coalescer<>(this::nowNanos, group -> sendKeyRead(PendingRequest.KeyRead.merge(group)));
     private final Map<Long, PendingRequest> waiting = new ConcurrentHashMap<>();
     private final AtomicLong lastCorrelation = new AtomicLong();
     /** Null until the actor was started. */
@@ -135,13 +139,19 @@ public final class PartitionRouter implements PartitionAccess {
             Acknowledgement acknowledgement,
             long deadlineNanos,
             WriteObserver observer) {
-        if (operations.isEmpty()) {
-            return;
+        if (!operations.isEmpty()) {
+            outgoingWrites.add(new WriteCall(partition, operations, acknowledgement, deadlineNanos, observer));
         }
-        var writes = new PendingRequest.Writes(partition, nowNanos(), deadlineNanos, operations.size(), observer);
-        boolean fast = acknowledgement == Acknowledgement.FAST;
-        send(writes, route(partition), (group, to) -> {
-            var write = new Replica.Write(group, 0, fast, writes.begunNanos, deadlineNanos, actor, 0, operations);
+    }
+
+    private void sendWrites(WriteCall call) {
+        var operations = call.operations();
+        var writes = new PendingRequest.Writes(
+                call.partition(), nowNanos(), call.deadlineNanos(), operations.size(), call.observer());
+        boolean fast = call.acknowledgement() == Acknowledgement.FAST;
+        send(writes, route(call.partition()), (group, to) -> {
+            var write =
+                    new Replica.Write(group, 0, fast, writes.begunNanos, call.deadlineNanos(), actor, 0, operations);
             write.parts(mostBytesTo(writes.sentTo)).forEach(to::tell);
         });
     }
@@ -193,8 +203,12 @@ public final class PartitionRouter implements PartitionAccess {
             }
         }
         var read = new PendingRequest.KeyRead(partition, nowNanos(), deadlineNanos, gets, level);
-        sendRead(read, smallReads, Math.min((long) SMALL_READ_BYTES * gets.size(), SizeLimits.MESSAGE));
+        outgoingReads.add(read);
         return read.response;
+    }
+
+    private void sendKeyRead(PendingRequest.KeyRead read) {
+        sendRead(read, smallReads, Math.min((long) SMALL_READ_BYTES * read.keyCount(), SizeLimits.MESSAGE));
     }
 
     private CompletionStage<BulkReply> bulkRead(
@@ -401,12 +415,21 @@ public final class PartitionRouter implements PartitionAccess {
             }
         } else if (response instanceof Replica.ReadTooLarge tooLarge) {
             if (waiting.remove(tooLarge.correlation()) instanceof PendingRequest.Read read) {
-                read.releaseWindow();
-                // With a margin, or a value that keeps growing would never be read.
-                sendRead(read, largeReads, tooLarge.bytes() + tooLarge.bytes() / 4);
+                retryLarge(read, tooLarge.bytes());
             }
         } else if (response instanceof Replica.Settled settled) {
             settled.ranges().forEach(range -> take(range, settled.response()));
+        }
+    }
+
+    private void retryLarge(PendingRequest.Read read, long bytes) {
+        read.releaseWindow();
+        if (read instanceof PendingRequest.KeyRead merged && !merged.members.isEmpty()) {
+            // One client's large value must not put the reads of other clients into the slow window.
+            merged.members.forEach(this::sendKeyRead);
+        } else {
+            // With a margin, or a value that keeps growing would never be read.
+            sendRead(read, largeReads, bytes + bytes / 4);
         }
     }
 
@@ -457,6 +480,8 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     private void sweep() {
+        outgoingWrites.flushIfStuck();
+        outgoingReads.flushIfStuck();
         stall().ifPresent(stall -> abandonRequestsTo(self, stall.reason()));
         long now = nowNanos();
         smallReads.expire(now);

@@ -118,7 +118,13 @@ abstract class PendingRequest {
     }
 
     /** A read of keys. If they or their values are too large for one message, it is done in parts. */
-    static final class KeyRead extends Read {
+    static final class KeyRead extends Read implements Coalescer.Request<KeyRead> {
+        /** A replica reads all values before it knows their size, so this bounds its memory. */
+        private static final int MAX_MERGED_KEYS = 32;
+
+        /** The reads that were merged into this one; empty if this is a caller's own read. */
+        final List<KeyRead> members = new ArrayList<>();
+
         final CompletableFuture<GetReply> response = new CompletableFuture<>();
         private final List<GetOperation> gets;
         private final List<GetOutcome> outcomes = new ArrayList<>();
@@ -128,6 +134,52 @@ abstract class PendingRequest {
             super(partition, begunNanos, deadlineNanos, level);
             this.gets = gets;
             response.thenRun(this::releaseWindow);
+        }
+
+        @Override
+        public PartitionId partition() {
+            return partition;
+        }
+
+        @Override
+        public long deadlineNanos() {
+            return deadlineNanos;
+        }
+
+        int keyCount() {
+            return gets.size();
+        }
+
+        /** Only reads of one key are merged. Others could be split across messages, and lose their atomicity. */
+        @Override
+        public boolean mayJoin(List<KeyRead> group) {
+            var first = group.get(0);
+            return keyCount() == 1
+                    && first.keyCount() == 1
+                    && level.equals(first.level)
+                    && group.size() < MAX_MERGED_KEYS;
+        }
+
+        /** Returns a read that completes all reads of a group. */
+        static KeyRead merge(List<KeyRead> group) {
+            var first = group.get(0);
+            if (group.size() == 1) {
+                return first;
+            }
+            var gets = group.stream().map(read -> read.gets.get(0)).toList();
+            var merged = new KeyRead(first.partition, first.begunNanos, first.deadlineNanos, gets, first.level);
+            merged.members.addAll(group);
+            merged.response.thenAccept(merged::completeMembers);
+            return merged;
+        }
+
+        private void completeMembers(GetReply reply) {
+            for (int i = 0; i < members.size(); i++) {
+                var own = reply instanceof GetReply.Found found
+                        ? new GetReply.Found(List.of(found.outcomes().get(i)), found.index())
+                        : reply;
+                members.get(i).response.complete(own);
+            }
         }
 
         @Override

@@ -171,17 +171,14 @@ class PipelineTest {
     }
 
     @Test
-    void calls_with_nearly_the_same_deadline_go_to_their_partition_together() {
+    void reads_with_nearly_the_same_deadline_go_to_their_partition_together() {
         var session = new Session();
         session.send(IntStream.of(20_000, 20_001, 21_000, 20_999)
                 .mapToObj(millis ->
-                        set(millis, "k").toBuilder().setTimeoutMillis(millis).build())
+                        get(millis, "k").toBuilder().setTimeoutMillis(millis).build())
                 .toArray(PipelineCall[]::new));
         session.responses(4);
-        long first = open.partitions.writes.element().deadlineNanos();
-        assertThat(open.partitions.writes)
-                .extracting(write -> TimeUnit.NANOSECONDS.toMillis(write.deadlineNanos() - first))
-                .containsExactly(0L, 0L, 1_000L, 999L);
+        assertThat(open.partitions.reads).extracting(read -> read.keys()).containsExactly(2, 1, 1);
     }
 
     @Test

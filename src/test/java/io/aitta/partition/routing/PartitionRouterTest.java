@@ -11,6 +11,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.round.Round;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.health.ClusterHealth.NodeState;
 import io.aitta.node.health.FakeHealth;
@@ -126,6 +127,41 @@ class PartitionRouterTest {
         assertThat(told.get(1)).isEqualTo(done(told.get(1), "B", 7));
         assertThat(told.get(2)).isEqualTo(done(told.get(2), "C", 7));
         responses.assertNothingToldTwice();
+    }
+
+    @Test
+    void theCallsOfOneRoundShareAMessageAndKeepTheirOwnPositions() {
+        placements.primary = Optional.of(N2);
+        var second = new Responses();
+        long deadline = deadline(LONG);
+        Round.run(() -> {
+            router.writeAll(PARTITION, List.of(key("a")), Acknowledgement.QUORUM, deadline, responses);
+            router.writeAll(PARTITION, List.of(key("b"), key("c")), Acknowledgement.QUORUM, deadline, second);
+            router.write(PARTITION, key("d"), Acknowledgement.FAST, deadline);
+        });
+        var write = remote.get(N2).expectMessageClass(Replica.Write.class);
+        assertThat(write.operations()).containsExactly(key("a"), key("b"), key("c"));
+        assertThat(remote.get(N2).expectMessageClass(Replica.Write.class).fast())
+                .isTrue();
+
+        write.replyTo()
+                .tell(new Replica.Written(7, List.of(new Replica.Outcomes(write.group(), 0, outcomes("A", "B", "C")))));
+        assertThat(responses.await(1))
+                .map(reply -> ((WriteReply.Done) reply).outcome())
+                .containsExactly(key("A"));
+        assertThat(second.await(2))
+                .map(reply -> ((WriteReply.Done) reply).outcome())
+                .containsExactly(key("B"), key("C"));
+        assertThat(second.byPosition).containsOnlyKeys(0, 1);
+    }
+
+    @Test
+    void aWriteIsSentEvenIfItsRoundIsBlocked() {
+        placements.primary = Optional.of(N2);
+        Round.run(() -> {
+            router.write(PARTITION, key("a"), Acknowledgement.QUORUM, deadline(LONG));
+            remote.get(N2).expectMessageClass(Replica.Write.class, LONG);
+        });
     }
 
     @Test
@@ -260,6 +296,41 @@ class PartitionRouterTest {
         local(front, Statuses.primary(N1, 10), 9);
         read(new ReadLevel.Session(10));
         front.expectMessageClass(Replica.Read.class);
+    }
+
+    @Test
+    void theReadsOfOneRoundShareAMessageIfTheirLevelIsTheSame() {
+        var reads = readInOneRound(ReadLevel.STRONG, ReadLevel.STRONG, new ReadLevel.Session(3));
+        var merged = remote.get(N2).expectMessageClass(Replica.Read.class);
+        assertThat(remote.get(N2).expectMessageClass(Replica.Read.class).level())
+                .isEqualTo(new ReadLevel.Session(3));
+
+        var found = List.of(FakeStore.got("a", 1), FakeStore.got("b", 2));
+        merged.replyTo().tell(new Replica.ReadValues(merged.correlation(), 5, true, found));
+        assertThat(values(reads.get(0))).isEqualTo(new GetReply.Found(found.subList(0, 1), 5));
+        assertThat(values(reads.get(1))).isEqualTo(new GetReply.Found(found.subList(1, 2), 5));
+    }
+
+    @Test
+    void aSmallReadDoesNotWaitForALargeOneThatItWasMergedWith() {
+        var reads = readInOneRound(ReadLevel.STRONG, ReadLevel.STRONG);
+        var merged = remote.get(N2).expectMessageClass(Replica.Read.class);
+        merged.replyTo().tell(new Replica.ReadTooLarge(merged.correlation(), 500_000));
+
+        remote.get(N2).expectMessageClass(Replica.Read.class);
+        var small = remote.get(N2).expectMessageClass(Replica.Read.class);
+        small.replyTo().tell(valuesOf(small, 5, true));
+        assertThat(values(reads.get(1)).index()).isEqualTo(5);
+        assertThat(reads.get(0)).isNotDone();
+    }
+
+    private List<CompletionStage<GetReply>> readInOneRound(ReadLevel... levels) {
+        placements.primary = Optional.of(N2);
+        var reads = new ArrayList<CompletionStage<GetReply>>();
+        long deadline = deadline(LONG);
+        Round.run(() -> List.of(levels)
+                .forEach(level -> reads.add(router.read(PARTITION, List.of(key("k")), level, deadline))));
+        return reads;
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.aitta.common.round;
 
+import java.util.function.BooleanSupplier;
 import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
@@ -15,27 +16,54 @@ import org.slf4j.LoggerFactory;
 public final class Round {
     private static final Logger LOG = LoggerFactory.getLogger(Round.class);
 
-    /** The actions for the end of the thread's round; null while the thread is not in a round. */
-    private static final ThreadLocal<List<Runnable>> ACTIONS = new ThreadLocal<>();
+    /** Null while the thread is not in a round. */
+    private static final ThreadLocal<Round> CURRENT = new ThreadLocal<>();
 
-    private Round() {}
+    private final BooleanSupplier isLastTask;
+    private final List<Runnable> actions = new ArrayList<>();
+
+    private Round(BooleanSupplier isLastTask) {
+        this.isLastTask = isLastTask;
+    }
 
     /**
      * Runs work as a round, or as a part of the round that this thread is in. The round also ends if the work throws.
      */
     public static void run(Runnable work) {
-        if (ACTIONS.get() != null) {
+        run(work, () -> false);
+    }
+
+    /** @param isLastTask tells whether the round has no work after its current task */
+    static void run(Runnable work, BooleanSupplier isLastTask) {
+        if (CURRENT.get() != null) {
             work.run();
             return;
         }
-        var actions = new ArrayList<Runnable>();
-        ACTIONS.set(actions);
+        var round = new Round(isLastTask);
+        CURRENT.set(round);
         try {
             work.run();
         } finally {
-            ACTIONS.set(null);
-            actions.forEach(Round::perform);
+            round.end();
         }
+    }
+
+    /**
+     * Runs the deferred actions now if the current task is the last of its round. Nothing is left to batch with them,
+     * and the threads that they wake can work in parallel with the slow step that the caller is about to take.
+     */
+    public static void beforeSlowStep() {
+        var round = CURRENT.get();
+        if (round != null && round.isLastTask.getAsBoolean()) {
+            round.end();
+            CURRENT.set(round);
+        }
+    }
+
+    private void end() {
+        CURRENT.set(null);
+        actions.forEach(Round::perform);
+        actions.clear();
     }
 
     /**
@@ -44,11 +72,11 @@ public final class Round {
      * @param action must not block. If the same object is given several times in a round, it runs once
      */
     public static void atEnd(Runnable action) {
-        var actions = ACTIONS.get();
-        if (actions == null) {
+        var round = CURRENT.get();
+        if (round == null) {
             action.run();
-        } else if (!actions.contains(action)) {
-            actions.add(action);
+        } else if (!round.actions.contains(action)) {
+            round.actions.add(action);
         }
     }
 

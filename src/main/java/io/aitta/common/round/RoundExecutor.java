@@ -58,7 +58,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
     private void work() {
         try {
             while (!tasks.isEmpty()) {
-                Round.run(this::runTasks);
+                Round.run(this::runTasks, tasks::isEmpty);
             }
         } finally {
             working.decrementAndGet();

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.round.Round;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.reconciler.PartitionReport;
@@ -400,6 +401,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                     writes, declined.get().reason(), declined.get().message()));
             return Effect().none();
         }
+        // The responses to the previous entry need not wait for this one.
+        Round.beforeSlowStep();
         var proposal = local.stalls.watch(() -> proposer.evaluate(writes, status));
         inFlight.propose(proposal);
         proposedBytes = proposal.entry().length;
@@ -480,6 +483,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     private void apply(Effect.Apply apply, BinlogState state) {
+        // A secondary's acknowledgement need not wait for its store.
+        Round.beforeSlowStep();
         for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {
             var entry = state.durable().log().entry(index);
             local.applying = index.value();

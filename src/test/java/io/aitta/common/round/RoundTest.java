@@ -51,4 +51,21 @@ class RoundTest {
         Round.atEnd(note("after the round"));
         assertThat(done).containsExactly("action", "after the round");
     }
+
+    @Test
+    void onlyTheLastTaskOfARoundRunsTheActionsBeforeItsSlowStep() {
+        var steps = new ArrayList<String>();
+        Runnable task = () -> {
+            Round.atEnd(() -> steps.add("acknowledge"));
+            Round.beforeSlowStep();
+            Round.atEnd(() -> steps.add("notify"));
+            steps.add("apply");
+        };
+        Round.run(task, () -> false);
+        assertThat(steps).containsExactly("apply", "acknowledge", "notify");
+
+        steps.clear();
+        Round.run(task, () -> true);
+        assertThat(steps).containsExactly("acknowledge", "apply", "notify");
+    }
 }

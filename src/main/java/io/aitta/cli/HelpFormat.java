@@ -1,5 +1,6 @@
 package io.aitta.cli;
 
+import java.util.regex.Pattern;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -27,6 +28,10 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 final class HelpFormat {
     private static final int WIDTH = 100;
     private static final int NAME_WIDTH = 20;
+
+    /** The part of an overlong line that fits. */
+    private static final Pattern LONG_LINE =
+            Pattern.compile("(?m)^(?=.{%d})(.{0,%d}(?:,|\\S(?= ))) ?".formatted(WIDTH + 1, WIDTH - 1));
 
     /** The exit codes as the help explains them; see {@link ExitStatus}. */
     private static final Map<String, String> EXIT_CODES = UsageMessageSpec.keyValuesMap(
@@ -62,8 +67,14 @@ final class HelpFormat {
     private static String json(Help help) {
         String notes = help.commandSpec().usageMessage().footerHeading().strip();
         JsonResponse response = help.commandSpec().userObject().getClass().getAnnotation(JsonResponse.class);
-        String text = (response == null ? "" : schema(help, response)) + (notes.isEmpty() ? "" : notes + "\n");
+        String text = (response == null ? "" : schema(help, response)) + (notes.isEmpty() ? "" : wrap(notes) + "\n");
         return text.isEmpty() ? "" : "\n" + text;
+    }
+
+    /** Breaks long lines after a comma or at a space. picocli would split a list of JSON fields within a name. */
+    private static String wrap(String text) {
+        String wrapped = LONG_LINE.matcher(text).replaceAll("$1\n      ");
+        return wrapped.equals(text) ? text : wrap(wrapped);
     }
 
     /** Lists the fields of the responses and of the types in them, from admin.proto, so the list cannot go stale. */

@@ -38,8 +38,9 @@ final class RangeCommands {
             },
             footerHeading =
                     """
-            JSON: a line for each key: {"key","value","encoding","version","remaining_millis"}; without value and
-                  encoding with --keys-only; a key that is not UTF-8 is in base64, with "key_encoding":"base64";
+            JSON: a line for each key: {"key","value","encoding","version","remaining_millis"};
+                  without value and encoding with --keys-only;
+                  a key that is not UTF-8 is in base64, with "key_encoding":"base64";
                   a hash of a Redis client has "fields", the number of its fields, and no value;
                   after a page {"cursor"}, null at the end
             """,

@@ -71,6 +71,16 @@ class LauncherTest {
     }
 
     @Test
+    void removesGeneratedSourcesWhenAProtoFileHasChanged() throws Exception {
+        Path generated = Files.createDirectories(home.resolve("target/generated-sources"));
+        Path stale = Files.writeString(generated.resolve("Removed.java"), "");
+        Path protos = Files.createDirectories(home.resolve("src/main/proto"));
+        Files.setLastModifiedTime(protos, FileTime.from(Instant.now().plusSeconds(60)));
+        assertThat(run(Map.of(), "get").text).contains("mvn:");
+        assertThat(stale).doesNotExist();
+    }
+
+    @Test
     void worksThroughLinks() throws Exception {
         run(Map.of(), "get");
         Path link = Files.createSymbolicLink(dir.resolve("link"), Path.of("the home/aitta"));

@@ -15,7 +15,6 @@ import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.raft.Input;
@@ -282,14 +281,14 @@ final class ClusterSimulation {
     }
 
     /** Writes the topology, but only if its epoch is still that of {@code before}. Returns whether it did. */
-    boolean write(Topology before, List<TopologyEvent> events) {
+    boolean write(Topology before, TopologyCommand command, Decision.Changed changed) {
         boolean isNewest = topology.epoch().equals(before.epoch());
         if (!isNewest && bug != ClusterBug.WRITE_WITHOUT_COMPARE) {
             return false;
         }
-        Topology next = TopologyState.evolve(before, events);
-        if (!(events.get(0) instanceof TopologyEvent.PrimariesReported)) {
-            trace("epoch %s: %s", next.epoch(), events);
+        Topology next = changed.next();
+        if (!(command instanceof TopologyCommand.ReportPrimaries)) {
+            trace("epoch %s: %s", next.epoch(), changed.changes());
         }
         topology = next;
         return true;
@@ -301,9 +300,8 @@ final class ClusterSimulation {
     }
 
     private void change(TopologyCommand command) {
-        if (TopologyState.decide(topology, command) instanceof Decision.Accepted accepted
-                && !accepted.events().isEmpty()) {
-            write(topology, accepted.events());
+        if (TopologyState.decide(topology, command) instanceof Decision.Changed changed) {
+            write(topology, command, changed);
         }
     }
 

@@ -193,13 +193,10 @@ final class SimOrchestrator {
             return;
         }
         for (TopologyCommand command : commands) {
-            boolean isChange = TopologyState.decide(view, command) instanceof Decision.Accepted accepted
-                    && !accepted.events().isEmpty();
-            if (!isChange) {
+            if (!(TopologyState.decide(view, command) instanceof Decision.Changed changed)) {
                 continue;
             }
-            var events = ((Decision.Accepted) TopologyState.decide(view, command)).events();
-            if (!world.write(view, events)) {
+            if (!world.write(view, command, changed)) {
                 view = world.topology();
                 return;
             }

@@ -9,11 +9,11 @@ import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
+import io.aitta.proto.v1.TopologyHistory;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -49,7 +49,7 @@ public record AdminServiceFactory(
     Function<Call, Admin> create(
             AdminCommandSender commands,
             Function<Epoch, CompletionStage<HistoryReply<Topology>>> past,
-            BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<EpochChange>>>> history,
+            BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<TopologyHistory>>>> history,
             Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
         var live = new LiveStateCollector(agents, health);
         var tables = new TableService(commands, messages, limits);

@@ -3,7 +3,6 @@ package io.aitta.api.admin;
 import io.aitta.api.TopologySource;
 import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
@@ -26,7 +25,7 @@ import java.util.function.Function;
 record TopologyService(
         TopologySource messages,
         Function<Epoch, CompletionStage<HistoryReply<Topology>>> past,
-        BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<EpochChange>>>> history) {
+        BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<TopologyHistory>>>> history) {
     /** The maximum number of epochs whose changes are listed one by one. */
     private static final int MAX_EPOCHS_LISTED = 1_000;
 
@@ -53,7 +52,8 @@ record TopologyService(
         long to = Math.max(from, asked);
         return at(from).thenCombine(at(to), TopologyService::between)
                 .thenCompose(changes -> history.apply(new Epoch(Math.max(from, to - MAX_EPOCHS_LISTED)), new Epoch(to))
-                        .thenApply(epochs -> with(changes, found(epochs))));
+                        .thenApply(epochs ->
+                                changes.toBuilder().addAllHistory(found(epochs)).build()));
     }
 
     private CompletionStage<Topology> at(long epoch) {
@@ -77,16 +77,5 @@ record TopologyService(
 
     private static io.aitta.proto.v1.Topology encode(TopologyEncoder encoder, Topology topology) {
         return encoder.encode(topology, node -> NodeState.NODE_STATE_UNSPECIFIED, List.of(), "");
-    }
-
-    private static DiffTopologyResponse with(DiffTopologyResponse changes, List<EpochChange> history) {
-        var message = changes.toBuilder();
-        for (EpochChange change : history) {
-            message.addHistory(TopologyHistory.newBuilder()
-                    .setEpoch(change.epoch().value())
-                    .setWallTimeMillis(change.wallTimeMillis())
-                    .addAllChanges(EventDescriptions.of(change)));
-        }
-        return message.build();
     }
 }

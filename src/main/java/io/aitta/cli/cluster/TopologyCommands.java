@@ -36,7 +36,7 @@ final class TopologyCommands {
             name = "query",
             description = {
                 "Prints the topology of an epoch, or the changes between two.",
-                "Each change of the topology has its own epoch, and all of them are kept. The state of the "
+                "Each change of the topology has its own epoch, and the last 1,000 are kept. The state of the "
                         + "nodes is not known for past epochs. If there is no such epoch, the exit code is 1."
             },
             footerHeading = "--diff prints the second; its \"changes\" has what is new, changed or removed.",

@@ -9,18 +9,17 @@ import io.aitta.orchestrator.singleton.Orchestrator.Phase;
 import io.aitta.orchestrator.singleton.Orchestrator.SharedState;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
+import java.time.Duration;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.PostStop;
@@ -34,7 +33,8 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
  * the other has executed the same request.
  */
 final class ActiveOrchestrator extends Phase {
-    private static final int MAX_REPORTS_OF_EPOCH = 4_096;
+    /** The bandwidth for publishing new primaries. Each epoch sends the whole topology to every node. */
+    private static final long REPORT_BYTES_PER_SECOND = 16 << 20;
 
     private Topology topology;
     private final ChangeWriter writer;
@@ -73,7 +73,7 @@ final class ActiveOrchestrator extends Phase {
         this.recent = recent;
         writer = new ChangeWriter(shared);
         former = new FormerReplicas(shared);
-        shared.outlet.accept(new TopologyPublisher.Changed(topology, Optional.empty()));
+        shared.outlet.accept(topology);
         reconciler = new ReconcilerLoop(shared, topology, commands -> reconciled = commands);
         var self = getContext().getSelf();
         subscription = shared.health.subscribe(() -> self.tell(new OrchestratorMessage.NodesChanged()));
@@ -151,7 +151,7 @@ final class ActiveOrchestrator extends Phase {
             return;
         }
         var decision = TopologyState.decide(topology, new TopologyCommand.RegisterNode(hello.node()));
-        if (decision instanceof Decision.Accepted accepted && accepted.events().isEmpty()) {
+        if (decision instanceof Decision.Unchanged) {
             hello.replyTo().tell(new RegistrarMessage.Welcome(cluster));
         } else {
             registrations.put(hello.node().id(), hello);
@@ -178,10 +178,16 @@ final class ActiveOrchestrator extends Phase {
         }
         if (!windowPassed && !shared.timers.isTimerActive(OrchestratorMessage.WindowPassed.class)) {
             shared.timers.startSingleTimer(
-                    OrchestratorMessage.WindowPassed.class,
-                    new OrchestratorMessage.WindowPassed(),
-                    shared.settings.reportWindow());
+                    OrchestratorMessage.WindowPassed.class, new OrchestratorMessage.WindowPassed(), reportWindow());
         }
+    }
+
+    /** How long reports of primaries are collected for one epoch: longer in a large cluster. */
+    private Duration reportWindow() {
+        long bytes =
+                (long) TopologyCodec.encode(topology).length * topology.nodes().size();
+        var toPublish = Duration.ofSeconds(bytes).dividedBy(REPORT_BYTES_PER_SECOND);
+        return Collections.max(List.of(shared.settings.reportWindow(), toPublish));
     }
 
     // ---- one change after the other -----------------------------------------------------------------------------
@@ -205,11 +211,10 @@ final class ActiveOrchestrator extends Phase {
             return new Work.Register(registrations.remove(first));
         }
         if (windowPassed) {
-            List<PrimaryReport> some =
-                    reports.values().stream().limit(MAX_REPORTS_OF_EPOCH).toList();
-            some.forEach(report -> reports.remove(report.partition()));
-            windowPassed = !reports.isEmpty();
-            return new Work.Report(some);
+            var all = List.copyOf(reports.values());
+            reports.clear();
+            windowPassed = false;
+            return new Work.Report(all);
         }
         if (reconciled != null) {
             var commands = reconciled;
@@ -234,20 +239,34 @@ final class ActiveOrchestrator extends Phase {
         Decision decision = decide(begun);
         if (decision instanceof Decision.Rejected rejected) {
             reject(begun, rejected.rejection());
-        } else if (decision instanceof Decision.Accepted accepted) {
-            if (accepted.events().isEmpty()) {
-                finish(begun, false);
-                return;
-            }
-            Topology after = TopologyState.evolve(topology, accepted.events());
-            String changeId = begun instanceof Work.Admin admin
-                    ? RecentRequests.changeId(admin.waiting().requestId())
-                    : RecentRequests.changeId();
-            work = begun;
-            hasResponded = false;
-            writer.begin(
-                    new EpochChange(after.epoch(), System.currentTimeMillis(), changeId, accepted.events()), after);
+        } else if (decision instanceof Decision.Changed changed) {
+            write(begun, changed);
+        } else {
+            finish(begun, false);
         }
+    }
+
+    private void write(Work begun, Decision.Changed changed) {
+        int bytes = TopologyCodec.encode(changed.next()).length;
+        if (bytes > MetaStore.MAX_TOPOLOGY_BYTES) {
+            // Such a write would be retried for ever, and block the command that makes the topology smaller.
+            String message = "the topology would have " + bytes + " bytes, and the limit is "
+                    + MetaStore.MAX_TOPOLOGY_BYTES + "; drop a table, or use fewer partitions or replicas";
+            log().error("A change was rejected: {}", message);
+            if (begun instanceof Work.Admin) {
+                reject(begun, new Rejection(Rejection.Reason.BAD_PARTITIONS, message));
+            } else if (begun instanceof Work.Reconcile) {
+                reconciler.written(false);
+            }
+            // Nodes repeat their registrations and reports.
+            return;
+        }
+        String changeId = begun instanceof Work.Admin admin
+                ? RecentRequests.changeId(admin.waiting().requestId())
+                : RecentRequests.changeId();
+        work = begun;
+        hasResponded = false;
+        writer.begin(MetaStore.record(changed, changeId, System.currentTimeMillis()), changed.next());
     }
 
     private Decision decide(Work begun) {
@@ -288,40 +307,35 @@ final class ActiveOrchestrator extends Phase {
         boolean hadResponded = hasResponded;
         work = null;
         if (result instanceof Resolved.Committed committed) {
-            boolean isOneStep =
-                    committed.now().epoch().equals(committed.change().epoch());
             recent.markDone(committed.change());
-            committed.change().events().forEach(this::logMoves);
-            takeOver(
-                    committed.now(),
-                    isOneStep ? Optional.of(EpochCodec.encode(committed.change())) : Optional.empty(),
-                    committed.since());
+            if (!(settled instanceof Work.Report)) {
+                var history = committed.change().getHistory();
+                history.getChangesList().forEach(change -> log().info("Epoch {}: {}", history.getEpoch(), change));
+            }
+            takeOver(committed.now(), committed.since());
             if (!hadResponded) {
                 finish(settled, true);
             }
         } else if (result instanceof Resolved.Superseded lost) {
-            takeOver(lost.now(), Optional.empty(), lost.since());
+            takeOver(lost.now(), lost.since());
             if (!hadResponded) {
                 begin(settled);
+            }
+        } else if (result instanceof Resolved.Forgotten forgotten) {
+            takeOver(forgotten.now(), forgotten.since());
+            if (!(settled instanceof Work.Admin admin)) {
+                begin(settled);
+            } else if (!hadResponded) {
+                admin.waiting().respond(new OrchestratorReply.Unknown("its epoch is no longer in the history"));
             }
         }
     }
 
-    private void logMoves(TopologyEvent event) {
-        if (event instanceof TopologyEvent.MovesBegun begun) {
-            begun.moves().forEach(move -> log().info("Begun: {}", move));
-        } else if (event instanceof TopologyEvent.MovesEnded ended) {
-            ended.ends().forEach(end -> log().info("Move {} has ended: {} {}", end.id(), end.outcome(), end.message()));
-        } else if (event instanceof TopologyEvent.MoveCancelled cancelled) {
-            log().info("Move {} is being cancelled", cancelled.id());
-        }
-    }
-
-    private void takeOver(Topology now, Optional<byte[]> change, RecentRequests since) {
+    private void takeOver(Topology now, RecentRequests since) {
         topology = now;
         hasWritten = true;
         recent.addAll(since);
-        shared.outlet.accept(new TopologyPublisher.Changed(now, change));
+        shared.outlet.accept(now);
         reconciler.topologyChanged(now);
     }
 

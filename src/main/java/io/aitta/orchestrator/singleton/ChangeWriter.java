@@ -3,8 +3,8 @@ package io.aitta.orchestrator.singleton;
 import io.aitta.orchestrator.singleton.MetaStore.Resolved;
 import io.aitta.orchestrator.singleton.MetaStore.Written;
 import io.aitta.orchestrator.singleton.Orchestrator.SharedState;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.record.v1.EpochRecord;
 
 /**
  * Writes one change to {@code _meta}, and continues until the outcome is certain.
@@ -19,7 +19,7 @@ final class ChangeWriter {
 
     private final SharedState shared;
     // Null if no change is being written.
-    private EpochChange change;
+    private EpochRecord change;
     private Topology after;
     // A write had an unknown outcome, and that has not been settled.
     private boolean isUndecided;
@@ -38,7 +38,7 @@ final class ChangeWriter {
     }
 
     /** @param after the topology with the change */
-    void begin(EpochChange change, Topology after) {
+    void begin(EpochRecord change, Topology after) {
         this.change = change;
         this.after = after;
         isUndecided = false;

@@ -9,7 +9,6 @@ import io.aitta.orchestrator.singleton.Orchestrator.Phase;
 import io.aitta.orchestrator.singleton.Orchestrator.SharedState;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
@@ -154,10 +153,9 @@ final class LoadingOrchestrator extends Phase {
                 shared.settings.metaReplicas(),
                 firstTable,
                 shared.settings.tableDefaults());
-        var decision = (Decision.Accepted) TopologyState.decide(Topology.EMPTY, command);
-        initial = TopologyState.evolve(Topology.EMPTY, decision.events());
-        var change = new EpochChange(
-                initial.epoch(), System.currentTimeMillis(), RecentRequests.changeId(), decision.events());
+        var decision = (Decision.Changed) TopologyState.decide(Topology.EMPTY, command);
+        initial = decision.next();
+        var change = MetaStore.record(decision, RecentRequests.changeId(), System.currentTimeMillis());
         shared.pipeToSelf(shared.meta.append(change, initial), OrchestratorMessage.WriteFinished::new);
         return this;
     }

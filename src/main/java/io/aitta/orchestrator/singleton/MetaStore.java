@@ -1,23 +1,25 @@
 package io.aitta.orchestrator.singleton;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.EpochRecord;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import java.nio.ByteBuffer;
@@ -28,22 +30,28 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.stream.LongStream;
 
 /**
- * Stores the history of the topology in {@code _meta}. {@code head} is the current epoch (8 bytes, big endian),
- * {@code epoch/<16 hex digits>} the changes of an epoch, and {@code snapshot/<16 hex digits>} the whole topology, every
- * {@value #SNAPSHOT_EVERY} epochs if it fits into the same operation.
+ * Stores the last {@value #EPOCHS_KEPT} epochs in {@code _meta}. {@code head} is the current epoch (8 bytes, big endian),
+ * {@code topology/<16 hex digits>} the whole topology of an epoch, and {@code epoch/<16 hex digits>} its
+ * {@link EpochRecord}.
  *
  * <p>A write moves the head to the next epoch, in one transaction with the rest, and only if the head is still the one
  * that the writer knows. So an outdated writer changes nothing. Thread-safe. Only the stage of {@link #history} can
  * fail.
  */
 record MetaStore(PartitionAccess access, long timeoutNanos) {
-    static final int SNAPSHOT_EVERY = 64;
+    static final int EPOCHS_KEPT = 1_000;
+
+    private static final int RECORD_VERSION = 2;
     /** The maximum number of history records that are requested at the same time. */
     private static final int READ_AT_ONCE = 64;
-    /** The maximum size of the values of an operation. Its keys need some space too. */
-    private static final int CAPACITY = SizeLimits.OPERATION - 1_000;
+    /** The maximum size of the sentences that describe one epoch. Further changes are only counted. */
+    private static final int MAX_DESCRIPTION_BYTES = 32_000;
+
+    /** The maximum size of an encoded topology. It shares one operation with its description and the keys. */
+    static final int MAX_TOPOLOGY_BYTES = SizeLimits.OPERATION - MAX_DESCRIPTION_BYTES - 1_000;
 
     private static final byte[] HEAD = "head".getBytes(StandardCharsets.UTF_8);
 
@@ -51,8 +59,8 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     sealed interface Loaded {
         record Found(Topology topology) implements Loaded {}
 
-        /** No epoch was ever written, or not the one asked for. */
-        record Absent() implements Loaded {}
+        /** The epoch was not written yet, or is no longer kept. */
+        record Absent(Epoch head) implements Loaded {}
 
         record Failed(String message) implements Loaded {}
     }
@@ -79,7 +87,7 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
          * @param now the topology of that epoch, or a later one if another orchestrator has changed it since
          * @param since the requests that were written as this epoch and later ones; of many, only the last
          */
-        record Committed(EpochChange change, Topology now, RecentRequests since) implements Resolved {}
+        record Committed(EpochRecord change, Topology now, RecentRequests since) implements Resolved {}
 
         /**
          * The change has not happened and never will: another change was written as this epoch.
@@ -91,45 +99,69 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         /** The change has not happened and never will: it was aborted before it was written to {@code _meta}. */
         record Dropped() implements Resolved {}
 
+        /** So many epochs have followed that the history no longer tells whether the change has happened. */
+        record Forgotten(Topology now, RecentRequests since) implements Resolved {}
+
         /** The change has not happened yet, but still may. */
         record Undecided() implements Resolved {}
     }
 
     /** The present topology. */
     CompletionStage<Loaded> load() {
-        return head().thenCompose(head -> head.equals(Epoch.ZERO) ? done(new Loaded.Absent()) : loadHistoryTo(head))
+        return head().thenCompose(head -> topologyAt(head, head))
                 .exceptionally(failure -> new Loaded.Failed(describe(failure)));
     }
 
     /** The topology of a past epoch. {@link Epoch#ZERO}: the empty one. */
     CompletionStage<Loaded> loadAt(Epoch epoch) {
         if (epoch.equals(Epoch.ZERO)) {
-            return done(new Loaded.Found(Topology.EMPTY));
+            return CompletableFuture.completedFuture(new Loaded.Found(Topology.EMPTY));
         }
-        return head().thenCompose(head -> epoch.isNewerThan(head) ? done(new Loaded.Absent()) : loadHistoryTo(epoch))
+        return head().thenCompose(head -> topologyAt(epoch, head))
                 .exceptionally(failure -> new Loaded.Failed(describe(failure)));
     }
 
+    /** @param changeId distinguishes this change from all others that are tried for the same epoch */
+    static EpochRecord record(Decision.Changed decision, String changeId, long wallTimeMillis) {
+        var history = TopologyHistory.newBuilder()
+                .setEpoch(decision.next().epoch().value())
+                .setWallTimeMillis(wallTimeMillis);
+        long bytes = 0;
+        for (String change : decision.changes()) {
+            bytes += CodedOutputStream.computeStringSize(TopologyHistory.CHANGES_FIELD_NUMBER, change);
+            if (bytes > MAX_DESCRIPTION_BYTES) {
+                history.addChanges("and " + (decision.changes().size() - history.getChangesCount()) + " more");
+                break;
+            }
+            history.addChanges(change);
+        }
+        return EpochRecord.newBuilder()
+                .setRecordVersion(RECORD_VERSION)
+                .setChangeId(changeId)
+                .setHistory(history)
+                .build();
+    }
+
     /**
-     * Makes the change the next epoch.
+     * Makes the change the next epoch, and deletes the oldest one.
      *
      * @param after the topology with the change
      */
-    CompletionStage<Written> append(EpochChange change, Topology after) {
+    CompletionStage<Written> append(EpochRecord change, Topology after) {
         var transaction = TransactionRequest.newBuilder();
-        long before = change.epoch().value() - 1;
+        long epoch = after.epoch().value();
         var head = Condition.newBuilder();
         transaction.addCompares(Compare.newBuilder()
                 .setKey(ByteString.copyFrom(HEAD))
-                .setCondition(before == 0 ? head.setExists(false) : head.setValue(longBytes(before))));
-        transaction.addThenOperations(set(HEAD, longBytes(change.epoch().value())));
-        byte[] record = EpochCodec.encode(change);
-        transaction.addThenOperations(set(epochKey(change.epoch()), ByteString.copyFrom(record)));
-        if (change.epoch().value() % SNAPSHOT_EVERY == 0) {
-            byte[] snapshot = TopologyCodec.encode(after);
-            if (record.length + snapshot.length <= CAPACITY) {
-                transaction.addThenOperations(set(snapshotKey(change.epoch()), ByteString.copyFrom(snapshot)));
-            }
+                .setCondition(epoch == 1 ? head.setExists(false) : head.setValue(longBytes(epoch - 1))));
+        transaction
+                .addThenOperations(set(HEAD, longBytes(epoch)))
+                .addThenOperations(set(epochKey(epoch), change.toByteString()))
+                .addThenOperations(set(topologyKey(epoch), ByteString.copyFrom(TopologyCodec.encode(after))));
+        if (epoch > EPOCHS_KEPT) {
+            transaction
+                    .addThenOperations(delete(epochKey(epoch - EPOCHS_KEPT)))
+                    .addThenOperations(delete(topologyKey(epoch - EPOCHS_KEPT)));
         }
         byte[] operation =
                 Operation.newBuilder().setTransaction(transaction).build().toByteArray();
@@ -139,43 +171,39 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
     }
 
     /** Looks up whether a change has happened. */
-    CompletionStage<Resolved> resolve(EpochChange change) {
+    CompletionStage<Resolved> resolve(EpochRecord change) {
+        var epoch = new Epoch(change.getHistory().getEpoch());
         return load().thenCompose(loaded -> {
                     if (!(loaded instanceof Loaded.Found found)
-                            || change.epoch().isNewerThan(found.topology().epoch())) {
+                            || epoch.isNewerThan(found.topology().epoch())) {
                         return CompletableFuture.<Resolved>completedFuture(new Resolved.Undecided());
                     }
                     Topology now = found.topology();
-                    return read(epochKey(change.epoch()))
-                            .thenCombine(requestsOf(change.epoch(), now.epoch()), (record, since) -> {
-                                String committed =
-                                        EpochCodec.decode(record.orElseThrow()).changeId();
-                                return committed.equals(change.changeId())
-                                        ? new Resolved.Committed(change, now, since)
-                                        : new Resolved.Superseded(now, since);
-                            });
+                    return recordAt(epoch.value()).thenCombine(requestsOf(epoch, now.epoch()), (written, since) -> {
+                        if (written.isEmpty()) {
+                            return new Resolved.Forgotten(now, since);
+                        }
+                        return written.get().getChangeId().equals(change.getChangeId())
+                                ? new Resolved.Committed(change, now, since)
+                                : new Resolved.Superseded(now, since);
+                    });
                 })
                 .exceptionally(failure -> new Resolved.Undecided());
     }
 
     /**
-     * The changes after {@code after} up to {@code to}, in their order. Unlike the other stages, this one fails if
-     * they cannot be read.
+     * The changes after {@code after} up to {@code to}, in their order, as far as they are kept. Unlike the other
+     * stages, this one fails if they cannot be read.
      */
-    CompletionStage<List<EpochChange>> history(Epoch after, Epoch to) {
+    CompletionStage<List<EpochRecord>> history(Epoch after, Epoch to) {
         long last = Math.min(to.value(), after.value() + READ_AT_ONCE);
-        List<CompletableFuture<EpochChange>> records = new ArrayList<>();
-        for (long next = after.value() + 1; next <= last; next++) {
-            var epoch = new Epoch(next);
-            records.add(read(epochKey(epoch))
-                    .thenApply(bytes -> EpochCodec.decode(bytes.orElseThrow(
-                            () -> new IllegalStateException("_meta has no record of epoch " + epoch))))
-                    .toCompletableFuture());
-        }
+        var records = LongStream.rangeClosed(after.value() + 1, last)
+                .mapToObj(epoch -> recordAt(epoch).toCompletableFuture())
+                .toList();
         return CompletableFuture.allOf(records.toArray(CompletableFuture[]::new))
                 .thenCompose(all -> {
-                    var changes = new ArrayList<EpochChange>();
-                    records.forEach(record -> changes.add(record.join()));
+                    var changes = new ArrayList<EpochRecord>();
+                    records.forEach(record -> record.join().ifPresent(changes::add));
                     if (last >= to.value()) {
                         return CompletableFuture.completedFuture(changes);
                     }
@@ -212,27 +240,27 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
                 .orElse(Epoch.ZERO));
     }
 
-    /** Replays the records since the last snapshot. */
-    private CompletionStage<Loaded> loadHistoryTo(Epoch epoch) {
-        return snapshotTo(epoch.value() / SNAPSHOT_EVERY * SNAPSHOT_EVERY)
-                .thenCompose(snapshot -> history(snapshot.epoch(), epoch).<Loaded>thenApply(changes -> {
-                    Topology topology = snapshot;
-                    for (EpochChange change : changes) {
-                        topology = TopologyState.evolve(topology, change.events());
-                    }
-                    return new Loaded.Found(topology);
-                }));
+    private CompletionStage<Loaded> topologyAt(Epoch epoch, Epoch head) {
+        return read(topologyKey(epoch.value())).thenApply(bytes -> {
+            if (bytes.isEmpty() && epoch.equals(head) && head.isNewerThan(Epoch.ZERO)) {
+                throw new IllegalStateException("it has no topology for its newest epoch, " + head);
+            }
+            return bytes.isEmpty() ? new Loaded.Absent(head) : new Loaded.Found(TopologyCodec.decode(bytes.get()));
+        });
     }
 
-    /** @param epoch a multiple of {@link #SNAPSHOT_EVERY}; if it has no snapshot, the one before it is returned */
-    private CompletionStage<Topology> snapshotTo(long epoch) {
-        if (epoch == 0) {
-            return CompletableFuture.completedFuture(Topology.EMPTY);
+    private CompletionStage<Optional<EpochRecord>> recordAt(long epoch) {
+        return read(epochKey(epoch)).thenApply(bytes -> bytes.map(MetaStore::parse));
+    }
+
+    private static EpochRecord parse(byte[] bytes) {
+        try {
+            var record = EpochRecord.parseFrom(bytes);
+            TopologyCodec.checkVersion("epoch record", record.getRecordVersion(), RECORD_VERSION);
+            return record;
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("not an epoch record: " + e.getMessage(), e);
         }
-        return read(snapshotKey(new Epoch(epoch)))
-                .thenCompose(snapshot -> snapshot.isPresent()
-                        ? CompletableFuture.completedFuture(TopologyCodec.decode(snapshot.get()))
-                        : snapshotTo(epoch - SNAPSHOT_EVERY));
     }
 
     private CompletionStage<Optional<byte[]>> read(byte[] key) {
@@ -273,10 +301,6 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
         return System.nanoTime() + timeoutNanos;
     }
 
-    private static CompletionStage<Loaded> done(Loaded loaded) {
-        return CompletableFuture.completedFuture(loaded);
-    }
-
     private static String describe(Throwable failure) {
         Throwable cause = failure.getCause() != null ? failure.getCause() : failure;
         return String.valueOf(cause.getMessage() != null ? cause.getMessage() : cause);
@@ -290,16 +314,22 @@ record MetaStore(PartitionAccess access, long timeoutNanos) {
                 .build();
     }
 
+    private static TransactionOperation delete(byte[] key) {
+        return TransactionOperation.newBuilder()
+                .setDelete(TransactionOperation.Delete.newBuilder().setKey(ByteString.copyFrom(key)))
+                .build();
+    }
+
     private static ByteString longBytes(long value) {
         return ByteString.copyFrom(
                 ByteBuffer.allocate(Long.BYTES).putLong(value).flip());
     }
 
-    static byte[] epochKey(Epoch epoch) {
-        return ("epoch/" + HexFormat.of().toHexDigits(epoch.value())).getBytes(StandardCharsets.UTF_8);
+    private static byte[] epochKey(long epoch) {
+        return ("epoch/" + HexFormat.of().toHexDigits(epoch)).getBytes(StandardCharsets.UTF_8);
     }
 
-    private static byte[] snapshotKey(Epoch epoch) {
-        return ("snapshot/" + HexFormat.of().toHexDigits(epoch.value())).getBytes(StandardCharsets.UTF_8);
+    private static byte[] topologyKey(long epoch) {
+        return ("topology/" + HexFormat.of().toHexDigits(epoch)).getBytes(StandardCharsets.UTF_8);
     }
 }

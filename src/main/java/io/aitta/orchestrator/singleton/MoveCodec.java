@@ -8,9 +8,7 @@ import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.proto.record.v1.EndedMoveRecord;
-import io.aitta.proto.record.v1.MoveEndRecord;
 import io.aitta.proto.record.v1.MoveOutcome;
 import io.aitta.proto.record.v1.MoveRecord;
 import io.aitta.proto.record.v1.MovesRecord;
@@ -19,7 +17,7 @@ import io.aitta.proto.v1.MoveCause;
 import java.util.Optional;
 import java.util.OptionalInt;
 
-/** Converts moves to records and back, for the topology and for its events. */
+/** Converts moves to records and back. */
 final class MoveCodec {
     private MoveCodec() {}
 
@@ -75,18 +73,6 @@ final class MoveCodec {
                 record.getCancelling(),
                 record.getStartedMillis(),
                 record.hasReplicasBefore() ? OptionalInt.of(record.getReplicasBefore()) : OptionalInt.empty());
-    }
-
-    static MoveEndRecord encode(MoveEnd end) {
-        return MoveEndRecord.newBuilder()
-                .setId(end.id())
-                .setOutcome(encode(end.outcome()))
-                .setMessage(end.message())
-                .build();
-    }
-
-    static MoveEnd decode(MoveEndRecord record) {
-        return new MoveEnd(record.getId(), decode(record.getOutcome()), record.getMessage());
     }
 
     static PartitionIdRecord encode(PartitionId id) {

@@ -8,6 +8,7 @@ import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Rejection.Reason;
+import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.EssentialActors;
@@ -85,7 +86,7 @@ public final class Orchestrator {
                         settings,
                         node,
                         () -> new Reconciler(settings.reconciler())::decide,
-                        context -> context.spawn(TopologyPublisher.create(), "publisher")::tell))
+                        topology -> TopologyGossip.publish(system, topology)))
                 .onFailure(SupervisorStrategy.restartWithBackoff(
                         settings.retryAfter(), settings.retryAfter().multipliedBy(50), 0.2));
         var orchestrator = ClusterSingleton.get(system)
@@ -110,12 +111,11 @@ public final class Orchestrator {
             OrchestratorSettings settings,
             Node node,
             Supplier<ReconcilerLoop.Decider> newDecider,
-            Function<ActorContext<OrchestratorMessage>, Consumer<TopologyPublisher.Changed>> outlet) {
+            Consumer<Topology> outlet) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             context.setLoggerName(Orchestrator.class);
             timers.startTimerWithFixedDelay(new OrchestratorMessage.Tick(), TICK);
-            return new DiscoveringOrchestrator(
-                    new SharedState(context, timers, settings, node, newDecider, outlet.apply(context)));
+            return new DiscoveringOrchestrator(new SharedState(context, timers, settings, node, newDecider, outlet));
         }));
     }
 
@@ -128,7 +128,7 @@ public final class Orchestrator {
         final ClusterHealth health;
         final NodeAgents agents;
         final Supplier<ReconcilerLoop.Decider> newDecider;
-        final Consumer<TopologyPublisher.Changed> outlet;
+        final Consumer<Topology> outlet;
         final ChangeQueue queue;
         final DuplicateDetector duplicates;
         // The last hello of each node until the orchestrator is active, in the order in which the nodes first came.
@@ -141,7 +141,7 @@ public final class Orchestrator {
                 OrchestratorSettings settings,
                 Node node,
                 Supplier<ReconcilerLoop.Decider> newDecider,
-                Consumer<TopologyPublisher.Changed> outlet) {
+                Consumer<Topology> outlet) {
             this.context = context;
             this.timers = timers;
             this.settings = settings;

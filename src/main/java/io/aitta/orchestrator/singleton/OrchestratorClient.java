@@ -6,10 +6,11 @@ import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.RequestInfo;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.record.v1.EpochRecord;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
 import java.time.Duration;
 import java.util.List;
@@ -123,8 +124,7 @@ public final class OrchestratorClient {
     }
 
     /**
-     * The topology of any epoch from 0 to the current one. It is read from {@code _meta}, so the orchestrator need not
-     * run.
+     * The topology of an epoch in the history. It is read from {@code _meta}, so the orchestrator need not run.
      */
     public CompletionStage<HistoryReply<Topology>> topologyAt(Epoch epoch) {
         return meta.loadAt(epoch).thenApply(loaded -> {
@@ -134,21 +134,25 @@ public final class OrchestratorClient {
             if (loaded instanceof MetaStore.Loaded.Failed failed) {
                 return new HistoryReply.Rejected<>(ErrorReason.NO_QUORUM, failed.message());
             }
+            Epoch head = ((MetaStore.Loaded.Absent) loaded).head();
             return new HistoryReply.Rejected<>(
                     ErrorReason.EPOCH_NOT_FOUND,
-                    "there is no epoch " + epoch + " yet; the newest is about "
-                            + view.current().epoch());
+                    epoch.isNewerThan(head)
+                            ? "there is no epoch " + epoch + " yet; the newest is about " + head
+                            : "epoch " + epoch + " is no longer in the history; the oldest is about "
+                                    + (head.value() - MetaStore.EPOCHS_KEPT + 1));
         });
     }
 
     /**
-     * The changes after the epoch {@code after}, up to and including {@code to}. Both epochs must exist. They are read
-     * one by one from {@code _meta}, so ask only for as many as will be displayed.
+     * The changes after the epoch {@code after}, up to and including {@code to}. They are read one by one from
+     * {@code _meta}, as far as it keeps them, so ask only for as many as will be displayed.
      */
-    public CompletionStage<HistoryReply<List<EpochChange>>> history(Epoch after, Epoch to) {
+    public CompletionStage<HistoryReply<List<TopologyHistory>>> history(Epoch after, Epoch to) {
         return meta.history(after, to)
                 .handle((changes, failure) -> failure == null
-                        ? new HistoryReply.Found<>(changes)
+                        ? new HistoryReply.Found<>(
+                                changes.stream().map(EpochRecord::getHistory).toList())
                         : new HistoryReply.Rejected<>(ErrorReason.NO_QUORUM, String.valueOf(failure.getMessage())));
     }
 

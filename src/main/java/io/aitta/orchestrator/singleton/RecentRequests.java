@@ -1,6 +1,6 @@
 package io.aitta.orchestrator.singleton;
 
-import io.aitta.orchestrator.topology.EpochChange;
+import io.aitta.proto.record.v1.EpochRecord;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -33,11 +33,11 @@ final class RecentRequests {
     }
 
     /** Remembers that the request of this change was done, because the change was written as an epoch. */
-    void markDone(EpochChange change) {
-        int end = change.changeId().indexOf('/');
+    void markDone(EpochRecord change) {
+        int end = change.getChangeId().indexOf('/');
         if (end > 0) {
-            var done = new OrchestratorReply.Done(change.epoch().value());
-            responded(change.changeId().substring(0, end), done);
+            var done = new OrchestratorReply.Done(change.getHistory().getEpoch());
+            responded(change.getChangeId().substring(0, end), done);
         }
     }
 

@@ -44,8 +44,7 @@ public final class TopologyView {
                 .filter(cached -> cached.clusterId().equals(remembered))
                 .orElse(Topology.EMPTY);
         var view = new TopologyView(first, remembered);
-        EssentialActors.start(
-                system, TopologySubscriber.create(view, clusterFile), "aitta-topology-receiver", Props.empty());
+        EssentialActors.start(system, TopologyGossip.create(view, clusterFile), TopologyGossip.NAME, Props.empty());
         return view;
     }
 
@@ -122,7 +121,7 @@ public final class TopologyView {
         List.copyOf(consumers).forEach(consumer -> call(consumer, topology));
     }
 
-    boolean accepts(String clusterId) {
+    private boolean accepts(String clusterId) {
         String own = current.clusterId().isEmpty() ? remembered : current.clusterId();
         return own.isEmpty() || own.equals(clusterId);
     }

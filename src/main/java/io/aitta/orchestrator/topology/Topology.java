@@ -94,6 +94,10 @@ public final class Topology {
         }
     }
 
+    public TopologyBuilder toBuilder() {
+        return new TopologyBuilder(this);
+    }
+
     public Epoch epoch() {
         return epoch;
     }

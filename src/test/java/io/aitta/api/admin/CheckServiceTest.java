@@ -15,8 +15,6 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.agent.NodeAgents.Disk;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
@@ -250,15 +248,26 @@ class CheckServiceTest {
     @Test
     void aDrainThatCannotCompleteIsReported() {
         var two = new NodeId("n002");
-        var drained = new TopologyEvent.NodeOverridden(two, NodeOverrides.NONE.drained(Optional.empty()));
-        TestViews.offer(view, TopologyState.evolve(view.current(), List.of(drained)));
+
+        TestViews.offer(
+                view,
+                view.current().toBuilder()
+                        .put(view.current()
+                                .node(two)
+                                .orElseThrow()
+                                .withOverrides(NodeOverrides.NONE.drained(Optional.empty())))
+                        .build());
         NODES.forEach(node -> vitals(node, 13, 0, 50 * GIB));
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_NODE,
                 "node n002 is being drained; 3 replicas cannot be moved: table 'users' wants 3 of each partition, and"
                         + " 2 nodes can hold them; add a node or lower the replicas of table 'users'");
-        TestViews.offer(view, TopologyState.evolve(view.current(), List.of(new TopologyEvent.ReplicasSet("users", 2))));
+        TestViews.offer(
+                view,
+                view.current().toBuilder()
+                        .put(view.current().table("users").orElseThrow().withReplicas(2))
+                        .build());
         NODES.forEach(node -> vitals(node, 14, 0, 50 * GIB));
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
                 .extracting(CheckFinding::getMessage)
@@ -367,8 +376,7 @@ class CheckServiceTest {
                 Move.Cause.MANUAL,
                 false,
                 System.currentTimeMillis() - 90_000);
-        TestViews.offer(
-                view, TopologyState.evolve(view.current(), List.of(new TopologyEvent.MovesBegun(List.of(move)))));
+        TestViews.offer(view, view.current().toBuilder().begin(move).build());
         NODES.forEach(node -> vitals(node, 13, 0, 50 * GIB));
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,

@@ -11,9 +11,6 @@ import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import java.time.Duration;
@@ -55,8 +52,12 @@ public final class FakeAdmin {
     private static void elect(AdminCommand.PreferPrimary transfer, TopologyView view) {
         view.current().partition(transfer.table(), transfer.partition()).ifPresent(partition -> {
             var primary = new Primary(partition.term().next(), transfer.node());
-            var elected = new TopologyEvent.PrimariesReported(List.of(new PrimaryReport(partition.id(), primary)));
-            TestViews.offer(view, TopologyState.evolve(view.current(), List.of(elected)));
+
+            TestViews.offer(
+                    view,
+                    view.current().toBuilder()
+                            .update(partition.id(), old -> old.withPrimary(primary))
+                            .build());
         });
     }
 }

@@ -14,8 +14,7 @@ import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.NodeOverrides;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.proto.v1.DescribeNodeRequest;
@@ -31,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -94,7 +94,8 @@ class NodeServiceTest {
     @Test
     void what_a_drained_node_cannot_give_away_is_described() {
         var n1 = DescribeNodeRequest.newBuilder().setNode("n001").build();
-        evolve(new TopologyEvent.NodeOverridden(N1, NodeOverrides.NONE.drained(Optional.empty())));
+        change(next -> next.put(
+                view.current().node(N1).orElseThrow().withOverrides(NodeOverrides.NONE.drained(Optional.empty()))));
         assertThat(done(admin.describeNode(n1, soon())).getStrandedList()).isEmpty();
         nodes.with("n003", NodeState.DOWN).with("n004", NodeState.DOWN);
         assertThat(done(admin.describeNode(n1, soon())).getStrandedList())
@@ -107,7 +108,10 @@ class NodeServiceTest {
     @Test
     void joining_drained_and_removed_nodes_are_reported_as_such() {
         nodes.with("n005", NodeState.UP).with("n003", NodeState.UNREACHABLE).with("n004", NodeState.DOWN);
-        evolve(new TopologyEvent.NodeOverridden(new NodeId("n002"), NodeOverrides.NONE.drained(Optional.empty())));
+        change(next -> next.put(view.current()
+                .node(new NodeId("n002"))
+                .orElseThrow()
+                .withOverrides(NodeOverrides.NONE.drained(Optional.empty()))));
         assertThat(messages.current().getNodesList())
                 .extracting(Node::getId, Node::getState)
                 .containsExactly(
@@ -117,8 +121,8 @@ class NodeServiceTest {
                         org.assertj.core.groups.Tuple.tuple("n004", io.aitta.proto.v1.NodeState.NODE_STATE_DOWN),
                         org.assertj.core.groups.Tuple.tuple("n005", io.aitta.proto.v1.NodeState.NODE_STATE_JOINING));
         var five = TopologyEncoderTest.cluster(5, Map.of());
-        evolve(new TopologyEvent.NodeRegistered(five.node(new NodeId("n005")).orElseThrow()));
-        evolve(new TopologyEvent.NodeRemoved(new NodeId("n005")));
+        change(next -> next.put(five.node(new NodeId("n005")).orElseThrow()));
+        change(next -> next.remove(new NodeId("n005")));
         assertThat(messages.current().getNodesCount())
                 .as("it runs still, but is none of ours")
                 .isEqualTo(4);
@@ -140,7 +144,7 @@ class NodeServiceTest {
                 .extracting(Node::getId)
                 .as("the last ten, each once")
                 .containsExactly("n008", "n009", "n010", "n011", "n012", "n013", "n014", "n015", "n016", "n005");
-        evolve(new TopologyEvent.NodeRegistered(first));
+        change(next -> next.put(first));
         assertThat(NodeService.removedNodes(view.current(), messages.current()))
                 .extracting(Node::getId)
                 .as("it is live again")
@@ -153,8 +157,8 @@ class NodeServiceTest {
     }
 
     private void comesAndGoes(NodeInfo node) {
-        evolve(new TopologyEvent.NodeRegistered(node));
-        evolve(new TopologyEvent.NodeRemoved(node.id()));
+        change(next -> next.put(node));
+        change(next -> next.remove(node.id()));
     }
 
     @Test
@@ -172,8 +176,14 @@ class NodeServiceTest {
                 .as("those that both of them hold")
                 .containsExactly(0, 3);
 
-        evolve(new TopologyEvent.NodeOverridden(new NodeId("n002"), NodeOverrides.NONE.declaredLost()));
-        evolve(new TopologyEvent.NodeOverridden(new NodeId("n003"), NodeOverrides.NONE.declaredLost()));
+        change(next -> next.put(view.current()
+                .node(new NodeId("n002"))
+                .orElseThrow()
+                .withOverrides(NodeOverrides.NONE.declaredLost())));
+        change(next -> next.put(view.current()
+                .node(new NodeId("n003"))
+                .orElseThrow()
+                .withOverrides(NodeOverrides.NONE.declaredLost())));
         assertThat(done(remove("n001", true, true)).getLostList())
                 .extracting(PartitionName::getPartition)
                 .containsExactly(0);
@@ -216,7 +226,7 @@ class NodeServiceTest {
                 soon());
     }
 
-    private void evolve(TopologyEvent event) {
-        TestViews.offer(view, TopologyState.evolve(view.current(), List.of(event)));
+    private void change(UnaryOperator<TopologyBuilder> change) {
+        TestViews.offer(view, change.apply(view.current().toBuilder()).build());
     }
 }

@@ -23,10 +23,11 @@ import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyBuilder;
+import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.orchestrator.topology.rules.Topologies;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
@@ -56,6 +57,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -269,14 +271,14 @@ class ReplicaServiceTest {
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
         group(N4, Membership.ofVoters(N2, N3, N4), false, null, Map.of());
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_LEAVING);
-        evolve(new TopologyEvent.MoveCancelled(1));
+        execute(new TopologyCommand.AbortMove(1));
         assertThat(migration().getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_ROLLING_BACK);
     }
 
     @Test
     void finished_moves_are_listed_only_on_request() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.LEARNER);
-        evolve(new TopologyEvent.MovesEnded(
+        execute(new TopologyCommand.EndMoves(
                 List.of(new MoveEnd(1, FinishedMove.Outcome.FAILED, "node n004 was away for too long")), 77));
         assertThat(list(false)).isEmpty();
         assertThat(list(true)).singleElement().satisfies(ended -> {
@@ -331,7 +333,7 @@ class ReplicaServiceTest {
         var transfer = replicas.transferPrimary(transferTo("n002"), soon()).toCompletableFuture();
         assertThat(submitted).containsExactly(new AdminCommand.PreferPrimary("users", 0, N2));
         assertThat(transfer).isNotDone();
-        evolve(new TopologyEvent.PrimariesReported(List.of(new PrimaryReport(FIRST, new Primary(new Term(4), N2)))));
+        execute(new TopologyCommand.ReportPrimaries(List.of(new PrimaryReport(FIRST, new Primary(new Term(4), N2)))));
         assertThat(done(transfer).getDone()).isTrue();
         assertThat(done(transfer).getEpoch()).isEqualTo(13);
     }
@@ -353,7 +355,7 @@ class ReplicaServiceTest {
         assertThat(dry.getEpoch()).isEqualTo(12);
         assertThat(dry.getMovesList()).as("12 replicas on 4 nodes are even").isEmpty();
         assertThat(submitted).isEmpty();
-        evolve(new TopologyEvent.BalancingPaused(true));
+        change(next -> next.pauseBalancing(true));
         var stale = RebalanceRequest.newBuilder().setExpectedEpoch(12).build();
         assertThat(rejection(() -> replicas.rebalance(stale, soon())).reason()).isEqualTo(ErrorReason.STALE_EPOCH);
         done(replicas.rebalance(
@@ -370,10 +372,9 @@ class ReplicaServiceTest {
         Topology even = TopologyEncoderTest.cluster(4, Map.of("users", 16));
         var crowded = new HashMap<>(Map.of("users", 16));
         var five = TopologyEncoderTest.cluster(5, crowded);
-        Topology topology = TopologyState.evolve(
-                even,
-                List.of(new TopologyEvent.NodeRegistered(
-                        five.node(new NodeId("n005")).orElseThrow())));
+        Topology topology = even.toBuilder()
+                .put(five.node(new NodeId("n005")).orElseThrow())
+                .build();
         TestViews.offer(view, topology);
         nodes.with("n005", NodeState.UP);
         var dry = done(
@@ -498,11 +499,11 @@ class ReplicaServiceTest {
     }
 
     private void begin(Optional<NodeId> to, Optional<NodeId> from, ReplicaInfo.Role role) {
-        evolve(new TopologyEvent.MovesBegun(List.of(new Move(1, FIRST, to, from, role, Move.Cause.MANUAL, false, 5))));
+        change(next -> next.begin(new Move(1, FIRST, to, from, role, Move.Cause.MANUAL, false, 5)));
     }
 
-    private void evolve(TopologyEvent event) {
-        TestViews.offer(view, TopologyState.evolve(view.current(), List.of(event)));
+    private void change(UnaryOperator<TopologyBuilder> change) {
+        TestViews.offer(view, change.apply(view.current().toBuilder()).build());
     }
 
     private void group(
@@ -537,5 +538,9 @@ class ReplicaServiceTest {
                 .setTable("users")
                 .setNode(node)
                 .build();
+    }
+
+    private void execute(TopologyCommand command) {
+        TestViews.offer(view, Topologies.after(view.current(), command));
     }
 }

@@ -10,15 +10,16 @@ import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.orchestrator.topology.rules.Topologies;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Role;
@@ -39,7 +40,7 @@ class TopologyEncoderTest {
     void what_did_not_change_is_the_same_object_and_what_did_is_reported() {
         Topology before = cluster(4, Map.of("orders", 8, "users", 16));
         var first = encode(before);
-        Topology after = TopologyState.evolve(before, List.of(new TopologyEvent.MovesBegun(List.of(move(before)))));
+        Topology after = before.toBuilder().begin(move(before)).build();
         var second = encode(after);
         int same = 0;
         for (int i = 0; i < first.getPartitionsCount(); i++) {
@@ -65,12 +66,12 @@ class TopologyEncoderTest {
     @Test
     void node_overrides_and_under_replicated_partitions_are_reported() {
         Topology before = cluster(4, Map.of("users", 16));
-        Topology after = TopologyState.evolve(
-                before,
-                List.of(
-                        new TopologyEvent.NodeOverridden(
-                                new NodeId("n002"), NodeOverrides.NONE.drained(Optional.of(new NodeId("n003")))),
-                        new TopologyEvent.ReplicasSet("users", 4)));
+        Topology after = before.toBuilder()
+                .put(before.node(new NodeId("n002"))
+                        .orElseThrow()
+                        .withOverrides(NodeOverrides.NONE.drained(Optional.of(new NodeId("n003")))))
+                .put(before.table("users").orElseThrow().withReplicas(4))
+                .build();
         var message = encode(after);
         var drained = message.getNodes(1);
         assertThat(drained.getDraining()).isTrue();
@@ -91,14 +92,16 @@ class TopologyEncoderTest {
         assertThat(whole).isBetween(200_000, 1_500_000);
         Move move = move(topology);
         NodeId to = move.to().orElseThrow();
-        var steps = List.<List<TopologyEvent>>of(
-                List.of(new TopologyEvent.MovesBegun(List.of(move))),
-                List.of(new TopologyEvent.Promoted(List.of(new Preference(MOVED, to)))),
-                List.of(new TopologyEvent.PrimariesReported(
-                        List.of(new PrimaryReport(MOVED, new Primary(new Term(9), to))))),
-                List.of(new TopologyEvent.MovesEnded(List.of(new MoveEnd(1, FinishedMove.Outcome.DONE, "")), 5)));
+        var steps = List.<TopologyCommand>of(
+                new TopologyCommand.BeginMoves(
+                        topology.epoch(),
+                        List.of(PlannedMove.replace(MOVED, move.from().orElseThrow(), to, move.cause())),
+                        1),
+                new TopologyCommand.ReportPromoted(List.of(new Preference(MOVED, to))),
+                new TopologyCommand.ReportPrimaries(List.of(new PrimaryReport(MOVED, new Primary(new Term(9), to)))),
+                new TopologyCommand.EndMoves(List.of(new MoveEnd(1, FinishedMove.Outcome.DONE, "")), 5));
         for (var step : steps) {
-            topology = TopologyState.evolve(topology, step);
+            topology = Topologies.after(topology, step);
             long begun = System.nanoTime();
             var next = encode(topology);
             long encoded = System.nanoTime();
@@ -106,7 +109,7 @@ class TopologyEncoderTest {
             long compared = System.nanoTime();
             System.out.printf(
                     "  %s: %d bytes; encoded in %,d us, compared in %,d us%n",
-                    step.get(0).getClass().getSimpleName(),
+                    step.getClass().getSimpleName(),
                     changes.getSerializedSize(),
                     (encoded - begun) / 1_000,
                     (compared - encoded) / 1_000);

@@ -72,6 +72,10 @@ final class FakeMeta extends UnaskedPartitions {
         return largestWrite;
     }
 
+    synchronized int keys() {
+        return data.size();
+    }
+
     synchronized int writes() {
         return writes;
     }
@@ -146,7 +150,11 @@ final class FakeMeta extends UnaskedPartitions {
         boolean holds = transaction.getComparesList().stream().allMatch(this::holds);
         var writes = holds ? transaction.getThenOperationsList() : transaction.getElseOperationsList();
         for (TransactionOperation write : writes) {
-            data.put(write.getSet().getKey(), write.getSet().getValue());
+            if (write.hasDelete()) {
+                data.remove(write.getDelete().getKey());
+            } else {
+                data.put(write.getSet().getKey(), write.getSet().getValue());
+            }
         }
         return new WriteReply.Done(
                 Outcome.newBuilder()

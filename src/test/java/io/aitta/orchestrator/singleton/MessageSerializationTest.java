@@ -70,6 +70,7 @@ class MessageSerializationTest {
 
     @Test
     void messagesFromTheOrchestratorRoundTrip() {
+        survives(new TopologyGossip.Flush());
         survives(new OrchestratorReply.Done(4, 2));
         survives(new OrchestratorReply.Rejected(ErrorReason.STALE_EPOCH, "sentence"));
         survives(new OrchestratorReply.Unknown("sentence"));
@@ -78,17 +79,6 @@ class MessageSerializationTest {
         survives(new NodeAgents.DiskUsage(-1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7))));
         survives(new RegistrarMessage.Welcome(cluster()));
         survives(new RegistrarMessage.JoinRejected(Rejection.Reason.NODE_REMOVED, "sentence"));
-    }
-
-    @Test
-    void messagesThatPublishTheTopologyRoundTrip() {
-        var publisher = KIT.<TopologyPublisher.Message>createTestProbe().getRef();
-        var receiver = KIT.<TopologySubscriber.Message>createTestProbe().getRef();
-        // These messages have arrays, which are not equal to their copies.
-        serialization.verifySerialization(
-                new TopologySubscriber.NewEpoch("c", 4, Optional.of(new byte[] {1, 2}), publisher), false);
-        serialization.verifySerialization(new TopologySubscriber.Whole(new byte[] {1, 2}), false);
-        survives(new TopologyPublisher.AskWhole(receiver));
     }
 
     private void survives(Object message) {

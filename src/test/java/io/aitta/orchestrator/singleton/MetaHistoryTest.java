@@ -3,80 +3,81 @@ package io.aitta.orchestrator.singleton;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.common.NodeId;
 import io.aitta.common.SizeLimits;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
-import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.orchestrator.topology.rules.Decision;
+import io.aitta.proto.record.v1.EpochRecord;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletionException;
-import org.junit.jupiter.api.Tag;
+import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.Test;
 
 class MetaHistoryTest {
     private final FakeMeta access = new FakeMeta();
     private final MetaStore meta = new MetaStore(access, Duration.ofSeconds(5).toNanos());
+    private final List<EpochRecord> written = new ArrayList<>();
+    private Topology topology = new Topology(Epoch.ZERO, "c", List.of(), Map.of());
 
     @Test
     void what_happened_between_two_epochs_is_read_in_its_order() {
-        var changes = new ArrayList<EpochChange>();
-        Topology topology = Topology.EMPTY;
-        for (int i = 0; i < 200; i++) {
-            TopologyEvent event =
-                    i == 0 ? new TopologyEvent.ClusterBootstrapped("c") : new TopologyEvent.BalancingPaused(i % 2 == 0);
-            topology = TopologyState.evolve(topology, List.of(event));
-            var change = new EpochChange(topology.epoch(), i, "change-" + i, List.of(event));
-            changes.add(change);
-            meta.append(change, topology).toCompletableFuture().join();
-        }
-        assertThat(history(0, 200)).isEqualTo(changes);
-        assertThat(history(70, 73)).isEqualTo(changes.subList(70, 73));
+        write(200, List.of("a change"));
+        assertThat(history(0, 200)).isEqualTo(written);
+        assertThat(history(70, 73)).isEqualTo(written.subList(70, 73));
         assertThat(history(200, 200)).isEmpty();
         access.setDown(true);
         assertThatThrownBy(() -> history(1, 2)).isInstanceOf(CompletionException.class);
     }
 
-    /** A snapshot that does not fit into an operation would be rejected, and every later change with it. */
     @Test
-    @Tag("slow")
-    void a_topology_that_is_too_large_for_a_snapshot_is_loaded_from_the_one_before() {
-        var node = new NodeId("n1");
-        var topology = written(
-                Topology.EMPTY,
-                List.of(
-                        new TopologyEvent.ClusterBootstrapped("c"),
-                        new TopologyEvent.NodeRegistered(
-                                NodeInfo.unregistered(node, "i", "h", 7400, 7401, 7402, "z", 1))));
-        int number = 0;
-        while (topology.epoch().value() < 2 * MetaStore.SNAPSHOT_EVERY + 1) {
-            var created = new ArrayList<TopologyEvent>();
-            for (int i = 0; i < 100; i++) {
-                String name = "t".repeat(54) + (1_000_000_000 + number++);
-                created.add(new TopologyEvent.TableCreated(
-                        new TableInfo(name, topology.epoch().next(), 1, 1, false), List.of(List.of(node))));
-            }
-            topology = written(topology, created);
+    void only_the_last_epochs_are_kept() {
+        write(MetaStore.EPOCHS_KEPT, List.of("a change"));
+        int keys = access.keys();
+        write(5, List.of("a change"));
+
+        assertThat(access.keys()).isEqualTo(keys);
+        assertThat(get(meta.load())).isEqualTo(new MetaStore.Loaded.Found(topology));
+        assertThat(get(meta.loadAt(new Epoch(5)))).isEqualTo(new MetaStore.Loaded.Absent(topology.epoch()));
+        assertThat(get(meta.loadAt(new Epoch(6)))).isInstanceOf(MetaStore.Loaded.Found.class);
+        assertThat(history(0, 7)).isEqualTo(written.subList(5, 7));
+        assertThat(get(meta.resolve(written.get(4)))).isInstanceOf(MetaStore.Resolved.Forgotten.class);
+        assertThat(get(meta.resolve(written.get(5)))).isInstanceOf(MetaStore.Resolved.Committed.class);
+    }
+
+    @Test
+    void the_description_of_many_changes_leaves_space_for_the_largest_topology() {
+        write(1, Collections.nCopies(30_000, "x".repeat(98)));
+        assertThat(access.largestWrite()).isLessThan(SizeLimits.OPERATION - MetaStore.MAX_TOPOLOGY_BYTES);
+        assertThat(history(0, 1).get(0).getHistory().getChangesList())
+                .hasSize(321)
+                .endsWith("and 29680 more");
+    }
+
+    @Test
+    void an_epoch_record_has_these_bytes() {
+        write(1, List.of("x"));
+        assertThat(HexFormat.of().formatHex(written.get(0).toByteArray())).isEqualTo("0802120263311a07080110071a0178");
+    }
+
+    private void write(int epochs, List<String> changes) {
+        for (int i = 0; i < epochs; i++) {
+            topology = topology.toBuilder().build();
+            var record = MetaStore.record(new Decision.Changed(topology, changes), "c" + topology.epoch(), 7);
+            assertThat(get(meta.append(record, topology))).isEqualTo(new MetaStore.Written.Done());
+            written.add(record);
         }
-        assertThat(access.largestWrite()).isLessThanOrEqualTo(SizeLimits.OPERATION);
-        assertThat(meta.load().toCompletableFuture().join()).isEqualTo(new MetaStore.Loaded.Found(topology));
     }
 
-    private Topology written(Topology before, List<TopologyEvent> events) {
-        var after = TopologyState.evolve(before, events);
-        var change = new EpochChange(after.epoch(), 0, "change", events);
-        assertThat(meta.append(change, after).toCompletableFuture().join()).isEqualTo(new MetaStore.Written.Done());
-        return after;
+    private List<EpochRecord> history(long after, long to) {
+        return get(meta.history(new Epoch(after), new Epoch(to)));
     }
 
-    private List<EpochChange> history(long after, long to) {
-        return meta.history(new Epoch(after), new Epoch(to))
-                .toCompletableFuture()
-                .join();
+    private static <T> T get(CompletionStage<T> stage) {
+        return stage.toCompletableFuture().join();
     }
 }

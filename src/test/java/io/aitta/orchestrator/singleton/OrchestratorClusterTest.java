@@ -15,14 +15,13 @@ import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -175,10 +174,10 @@ class OrchestratorClusterTest {
                 .history(before, n3.view.current().epoch())
                 .toCompletableFuture()
                 .get(20, TimeUnit.SECONDS);
-        assertThat(((HistoryReply.Found<List<EpochChange>>) history).past())
-                .filteredOn(change -> change.events().stream().anyMatch(TopologyEvent.NodeOverridden.class::isInstance))
-                .extracting(EpochChange::epoch)
-                .containsExactly(new Epoch(done.epoch()));
+        assertThat(((HistoryReply.Found<List<TopologyHistory>>) history).past())
+                .filteredOn(change -> change.getChangesList().contains("node n3: weight 7"))
+                .extracting(TopologyHistory::getEpoch)
+                .containsExactly(done.epoch());
     }
 
     @Test

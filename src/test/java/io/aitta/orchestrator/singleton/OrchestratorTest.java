@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SizeLimits;
 import io.aitta.node.health.ClusterHealth.NodeState;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.orchestrator.membership.KnownCluster;
@@ -36,11 +37,13 @@ import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -127,7 +130,7 @@ class OrchestratorTest {
 
     @Test
     @Tag("slow")
-    void longHistoriesAreReadFromTheLastSnapshotAndAnyPastEpochIsThere() throws Exception {
+    void pastEpochsOutliveTheirOrchestrator() throws Exception {
         var first = start();
         come(first, "n1");
         KnownCluster cluster = welcome();
@@ -281,6 +284,23 @@ class OrchestratorTest {
     }
 
     // ---- changes
+
+    @Test
+    void aTopologyThatIsTooLargeIsNotWrittenAndBlocksNoOtherChange() {
+        var orchestrator = bootstrapped();
+        byte[] noise = new byte[MetaStore.MAX_TOPOLOGY_BYTES];
+        new Random(1).nextBytes(noise);
+        var huge = NodeInfo.unregistered(new NodeId("n2"), HexFormat.of().formatHex(noise), "n2", 1, 2, 3, "z", 1);
+        health.with("n2", NodeState.UP);
+        orchestrator.tell(new Hello(huge, FakeHealth.addressOf("n2"), Optional.empty(), registrar.getRef()));
+
+        orchestrator.tell(drop("default", LONG));
+        assertThat(requester
+                        .expectMessageClass(Done.class, Duration.ofSeconds(20))
+                        .epoch())
+                .isEqualTo(2);
+        assertThat(meta.largestWrite()).isLessThan(SizeLimits.OPERATION);
+    }
 
     @Test
     void rejectionsRaiseNoEpoch() {
@@ -770,8 +790,7 @@ class OrchestratorTest {
                 new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true));
         // The other parts are for the registrar.
         var node = new Orchestrator.Node(null, null, null, health, meta, agents, null, null);
-        return KIT.spawn(
-                Orchestrator.create(settings, node, () -> reconciling, context -> changed -> last = changed.now()));
+        return KIT.spawn(Orchestrator.create(settings, node, () -> reconciling, topology -> last = topology));
     }
 
     private ActorRef<OrchestratorMessage> bootstrapped() {

@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.SizeLimits;
 import io.aitta.orchestrator.balancer.Placement;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
@@ -16,7 +14,6 @@ import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.RemovedNode;
 import io.aitta.orchestrator.topology.ReplicaInfo;
@@ -24,11 +21,6 @@ import io.aitta.orchestrator.topology.ReplicaInfo.Role;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.TopologyCommand;
-import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
-import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -38,9 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class TopologyCodecTest {
@@ -60,18 +49,6 @@ class TopologyCodecTest {
     }
 
     @Test
-    void anEpochRecordHasTheseBytes() {
-        EpochChange change = change();
-        assertThat(HexFormat.of().formatHex(EpochCodec.encode(change)))
-                .isEqualTo(
-                        "080110091880d095ffbc31220269642a060a040a0263312a1f121d0a026e311204692d6e311a016820e83928e93930ea"
-                                + "393a017a400148032a1f1a1d0a026e321204692d6e321a016820e83928e93930ea393a017a400748032a1d221b0a0174"
-                                + "100518022a026e322a026e3132040a02000132040a0201002a0d3a0b0a017412060801100218022a072a050a036f6c642a30322e0a026e310a026e3212100a"
-                                + "055f6d6574611a01002201012a010012120a017410051a0200012203ac02022a020100");
-        assertThat(EpochCodec.decode(EpochCodec.encode(change))).isEqualTo(change);
-    }
-
-    @Test
     void aTopologyInWhichThingsWereMovedHasTheseBytes() {
         Topology topology = movedTopology();
         assertThat(HexFormat.of().formatHex(TopologyCodec.encode(topology)))
@@ -82,28 +59,6 @@ class TopologyCodecTest {
                                 + "12070a0174100518011a026e3222026e31300238014080d095ffbc311a230a180803120a0a04676f6e65100218012202"
                                 + "6e3028013005402810031a03776879203220013a0c0a026e301204692d6e301808");
         assertThat(TopologyCodec.decode(TopologyCodec.encode(topology))).isEqualTo(topology);
-    }
-
-    @Test
-    void anEpochRecordOfMovesHasTheseBytes() {
-        EpochChange change = new EpochChange(new Epoch(9), 1, "id", eventsOfMoving());
-        assertThat(HexFormat.of().formatHex(EpochCodec.encode(change)))
-                .isEqualTo(
-                        "080110091801220269642a0842060a026e3112002a0e420c0a026e32120618012a026e312a064a040a026e322a075205"
-                                + "0a017410052a0c5a0a0a017412050a017910022a2262200a1e080412070a0174100518011a026e3222026e3130023801"
-                                + "4080d095ffbc312a0d6a0b0a070a01741005180110042a04720208042a137a110a026e32120b0a017410051a01012201"
-                                + "002a1082010d0a09080410021a0377687910322a298a01260a026e310a026e32120d0a055f6d6574611a010022010012"
-                                + "0d0a017410051a020001220201002a089201050a017410012a059a010208012a12a2010f0a070a01741005180112026e"
-                                + "31183c2a0caa01090a070a017410051801");
-        assertThat(EpochCodec.decode(EpochCodec.encode(change))).isEqualTo(change);
-    }
-
-    @Test
-    void everyKindOfEventIsInTheRecordsAbove() {
-        var kinds = Stream.concat(change().events().stream(), eventsOfMoving().stream())
-                .<Class<?>>map(Object::getClass)
-                .collect(Collectors.toSet());
-        assertThat(kinds).containsExactlyInAnyOrder(TopologyEvent.class.getPermittedSubclasses());
     }
 
     @Test
@@ -147,36 +102,13 @@ class TopologyCodecTest {
     }
 
     @Test
-    void aLargeTopologyIsSmallAndWhatChangesInItIsTiny() {
+    void aLargeTopologyIsSmall() {
         Topology topology = largeTopology();
         byte[] whole = TopologyCodec.encode(topology);
-        PartitionInfo first = topology.partitionsOf("table-0").get(0);
-        var move = new Move(
-                2_001,
-                first.id(),
-                Optional.of(new NodeId("node-49")),
-                Optional.of(first.preferredPrimary()),
-                Role.VOTER,
-                Move.Cause.BALANCE,
-                false,
-                1_700_000_000_000L);
-        List<TopologyEvent> steps = List.of(
-                new TopologyEvent.MovesBegun(List.of(move)),
-                new TopologyEvent.Promoted(List.of(new Preference(first.id(), new NodeId("node-49")))),
-                new TopologyEvent.PrimariesReported(
-                        List.of(new PrimaryReport(first.id(), new Primary(new Term(300), new NodeId("node-49"))))),
-                new TopologyEvent.MovesEnded(List.of(new MoveEnd(2_001, Outcome.DONE, "")), 1_700_000_060_000L));
         System.out.println("10,000 partitions of 3 replicas on 50 nodes, 10 moves in progress and 100 remembered: "
                 + whole.length + " bytes");
         assertThat(whole).hasSizeLessThan(200_000);
         assertThat(TopologyCodec.decode(whole)).isEqualTo(topology);
-        for (TopologyEvent step : steps) {
-            topology = TopologyState.evolve(topology, List.of(step));
-            byte[] change = EpochCodec.encode(new EpochChange(
-                    topology.epoch(), 1_700_000_000_000L, "6fd52a45-3f8c-4a30-9d31-0c8c2b1d7c11", List.of(step)));
-            System.out.println(step.getClass().getSimpleName() + ": " + change.length + " bytes");
-            assertThat(change).hasSizeLessThan(200);
-        }
     }
 
     private static Topology largeTopology() {
@@ -241,24 +173,11 @@ class TopologyCodecTest {
     @Test
     void theOptionsOfATableSurvive() {
         for (var consistency : TableOptions.Consistency.values()) {
-            var altered = new TopologyEvent.TableAltered("t", new TableOptions(5, consistency, 6));
-            var topology = TopologyState.evolve(topology(), List.of(altered));
-            assertThat(topology.table("t").orElseThrow().options()).isEqualTo(altered.options());
+            var options = new TableOptions(5, consistency, 6);
+            var topology =
+                    topology().toBuilder().put(TABLE.withOptions(options)).build();
             assertThat(TopologyCodec.decode(TopologyCodec.encode(topology))).isEqualTo(topology);
         }
-    }
-
-    @Test
-    void theLargestTableFitsIntoOneRecordWithEase() {
-        var nodes = new ArrayList<Placement.Candidate>();
-        for (int node = 0; node < 200; node++) {
-            nodes.add(new Placement.Candidate(new NodeId("a-node-with-a-long-name-" + node), "z" + node % 5, 1, 0, 0));
-        }
-        var table = new TableInfo("t".repeat(64), new Epoch(7), 4096, 7, false);
-        var created = new TopologyEvent.TableCreated(
-                table, Placement.place(nodes, 7, 4096).orElseThrow());
-        var change = new EpochChange(new Epoch(7), 0, "id", List.of(created));
-        assertThat(EpochCodec.encode(change)).hasSizeLessThan(100_000);
     }
 
     @Test
@@ -287,32 +206,6 @@ class TopologyCodecTest {
                 .hasSizeLessThan(700_000);
     }
 
-    /** This is after most nodes were lost for good. */
-    @Test
-    void theEndOfManyRecoveriesFitsIntoOneRecord() {
-        var tables = new HashMap<TableInfo, List<PartitionInfo>>();
-        for (int number = 0; number < TopologyState.MAX_PARTITIONS_OF_CLUSTER / 4096; number++) {
-            var table = new TableInfo("t".repeat(63) + number, new Epoch(9), 4096, 1, false);
-            tables.put(
-                    table,
-                    IntStream.range(0, 4096)
-                            .mapToObj(partition -> PartitionInfo.bootstrapped(table.partition(partition), List.of(N1))
-                                    .withRecovering(true))
-                            .toList());
-        }
-        var topology = new Topology(new Epoch(9), "c", List.of(node("n1", 1)), tables);
-        int epochs = 0;
-        while (topology.partitions().stream().anyMatch(PartitionInfo::recovering)) {
-            var all = topology.partitions().stream().map(PartitionInfo::id).toList();
-            var decision = (Decision.Accepted) TopologyState.decide(topology, new TopologyCommand.ReportRecovered(all));
-            assertThat(EpochCodec.encode(new EpochChange(new Epoch(10), 0, "id", decision.events())))
-                    .hasSizeLessThan(SizeLimits.OPERATION - 1_000);
-            topology = TopologyState.evolve(topology, decision.events());
-            epochs++;
-        }
-        assertThat(epochs).isBetween(1, 8);
-    }
-
     @Test
     void theTermOfAPrimaryThatIsNoneAnyMoreIsKept() {
         Topology plain = topology();
@@ -334,7 +227,6 @@ class TopologyCodecTest {
         assertThatThrownBy(() -> TopologyCodec.decode(new byte[] {8, 2}))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("record version 2");
-        assertThatThrownBy(() -> EpochCodec.decode(new byte[] {8, 9})).hasMessageContaining("record version 9");
     }
 
     private static Topology topology() {
@@ -355,24 +247,6 @@ class TopologyCodecTest {
                         List.of(bootstrapped, moved),
                         meta,
                         List.of(PartitionInfo.bootstrapped(PartitionId.META, List.of(N1)))));
-    }
-
-    private static EpochChange change() {
-        return new EpochChange(
-                new Epoch(9),
-                1_700_000_000_000L,
-                "id",
-                List.of(
-                        new TopologyEvent.ClusterBootstrapped("c1"),
-                        new TopologyEvent.NodeRegistered(node("n1", 1)),
-                        new TopologyEvent.NodeChanged(node("n2", 7)),
-                        new TopologyEvent.TableCreated(TABLE, List.of(List.of(N2, N1), List.of(N1, N2))),
-                        new TopologyEvent.TableAltered("t", new TableOptions(1, TableOptions.Consistency.EVENTUAL, 2)),
-                        new TopologyEvent.TableDropped("old"),
-                        new TopologyEvent.PrimariesReported(List.of(
-                                new PrimaryReport(PartitionId.META, new Primary(new Term(1), N1)),
-                                new PrimaryReport(TABLE.partition(0), new Primary(new Term(300), N2)),
-                                new PrimaryReport(TABLE.partition(1), new Primary(new Term(2), N1))))));
     }
 
     /** Returns a topology with everything that older topologies do not have. */
@@ -415,28 +289,6 @@ class TopologyCodecTest {
                 Move.Cause.MANUAL,
                 true,
                 1_700_000_000_000L);
-    }
-
-    private static List<TopologyEvent> eventsOfMoving() {
-        return List.of(
-                new TopologyEvent.NodeOverridden(N1, NodeOverrides.NONE),
-                new TopologyEvent.NodeOverridden(N2, NodeOverrides.NONE.drained(Optional.of(N1))),
-                new TopologyEvent.NodeRemoved(N2),
-                new TopologyEvent.ReplicasSet("t", 5),
-                new TopologyEvent.LearnersSet("t", "y", 2),
-                new TopologyEvent.MovesBegun(List.of(moveToN2())),
-                new TopologyEvent.ReplicasWanted(TABLE.partition(1), 4),
-                new TopologyEvent.MoveCancelled(4),
-                new TopologyEvent.Promoted(List.of(new Preference(TABLE.partition(1), N2))),
-                new TopologyEvent.MovesEnded(List.of(new MoveEnd(4, Outcome.CANCELLED, "why")), 50),
-                new TopologyEvent.PrimariesPreferred(List.of(
-                        new Preference(PartitionId.META, N1),
-                        new Preference(TABLE.partition(0), N2),
-                        new Preference(TABLE.partition(1), N1))),
-                new TopologyEvent.BalanceDue(List.of("t"), true),
-                new TopologyEvent.BalancingPaused(true),
-                new TopologyEvent.PartitionRecovered(TABLE.partition(1), List.of(N1), 60),
-                new TopologyEvent.RecoveriesDone(List.of(TABLE.partition(1))));
     }
 
     private static NodeInfo node(String id, int weight) {

@@ -4,14 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.orchestrator.topology.rules.Decision;
+import io.aitta.orchestrator.topology.rules.Topologies;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -32,32 +31,30 @@ class TopologyHistoryPropertyTest {
     void afterAnyCommandsItIsConsistentAndRoundTrips(@ForAll @Size(min = 1, max = 80) List<Long> seeds) {
         Topology topology = bootstrapped();
         for (long seed : seeds) {
-            topology = stepped(topology, RandomCommands.next(seed, topology), new HashSet<>(), new HashSet<>());
+            topology = stepped(topology, RandomCommands.next(seed, topology), new HashSet<>());
         }
     }
 
     @Test
-    void theCommandsTriedAreOfAllKindsAndSoIsWhatFollows() {
+    void theCommandsTriedAreOfAllKinds() {
         var random = new Random(1);
         var accepted = new HashSet<Class<?>>();
-        var happened = new HashSet<Class<?>>();
+
         for (int run = 0; run < 30; run++) {
             Topology topology = bootstrapped();
             for (int step = 0; step < 100; step++) {
-                topology = stepped(topology, RandomCommands.next(random.nextLong(), topology), accepted, happened);
+                topology = stepped(topology, RandomCommands.next(random.nextLong(), topology), accepted);
             }
         }
         accepted.add(TopologyCommand.BootstrapCluster.class);
         accepted.add(TopologyCommand.ByAdmin.class);
-        happened.add(TopologyEvent.ClusterBootstrapped.class);
+
         assertThat(accepted)
                 .contains(TopologyCommand.class.getPermittedSubclasses())
                 .contains(AdminCommand.class.getPermittedSubclasses());
-        assertThat(happened).containsExactlyInAnyOrder(TopologyEvent.class.getPermittedSubclasses());
     }
 
-    private static Topology stepped(
-            Topology before, TopologyCommand command, Set<Class<?>> accepted, Set<Class<?>> happened) {
+    private static Topology stepped(Topology before, TopologyCommand command, Set<Class<?>> accepted) {
         byte[] bytes = TopologyCodec.encode(before);
         Decision decision = TopologyState.decide(before, command);
         assertThat(TopologyCodec.encode(before)).as("deciding changes nothing").isEqualTo(bytes);
@@ -65,30 +62,22 @@ class TopologyHistoryPropertyTest {
             assertThat(rejected.rejection().message()).as("%s", command).isNotBlank();
             return before;
         }
-        List<TopologyEvent> events = ((Decision.Accepted) decision).events();
-        if (events.isEmpty()) {
+        if (!(decision instanceof Decision.Changed changed)) {
             return before;
         }
         accepted.add(
                 command instanceof TopologyCommand.ByAdmin byAdmin
                         ? byAdmin.command().getClass()
                         : command.getClass());
-        events.forEach(event -> happened.add(event.getClass()));
-        Topology after = TopologyState.evolve(before, events);
+        Topology after = changed.next();
         assertThat(after.epoch()).isEqualTo(before.epoch().next());
-        assertThat(after).as("%s changes something", command).isNotEqualTo(evolvedByNothing(before));
+        assertThat(after)
+                .as("%s changes something", command)
+                .isNotEqualTo(before.toBuilder().build());
         check(after);
 
-        var change = new EpochChange(after.epoch(), 1, "id", events);
-        EpochChange read = EpochCodec.decode(EpochCodec.encode(change));
-        assertThat(read).isEqualTo(change);
-        assertThat(TopologyState.evolve(before, read.events())).isEqualTo(after);
         assertThat(TopologyCodec.decode(TopologyCodec.encode(after))).isEqualTo(after);
         return after;
-    }
-
-    private static Topology evolvedByNothing(Topology topology) {
-        return TopologyState.evolve(topology, List.of());
     }
 
     /** Checks what a topology does not check itself. */
@@ -119,7 +108,6 @@ class TopologyHistoryPropertyTest {
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
         var first = new AdminCommand.CreateTable("t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
         var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULTS);
-        var events = ((Decision.Accepted) TopologyState.decide(Topology.EMPTY, found)).events();
-        return TopologyState.evolve(Topology.EMPTY, events);
+        return Topologies.after(Topology.EMPTY, found);
     }
 }

@@ -1,7 +1,7 @@
 package io.aitta.orchestrator.topology.rules;
 
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.TopologyEvent;
+import io.aitta.orchestrator.topology.Topology;
 import java.util.List;
 
 /** The result of {@link TopologyState#decide}. */
@@ -9,10 +9,12 @@ public sealed interface Decision {
     /** Nothing changes. The rejection has the reason. */
     record Rejected(Rejection rejection) implements Decision {}
 
-    /** The events of the next epoch. Without events the topology already is as wanted, and no epoch is written. */
-    record Accepted(List<TopologyEvent> events) implements Decision {
-        public Accepted {
-            events = List.copyOf(events);
-        }
-    }
+    /** The topology already is as wanted, so no epoch is written. */
+    record Unchanged() implements Decision {}
+
+    /**
+     * @param next the topology of the next epoch
+     * @param changes a sentence for each change, for the history
+     */
+    record Changed(Topology next, List<String> changes) implements Decision {}
 }

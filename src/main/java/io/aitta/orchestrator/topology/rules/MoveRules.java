@@ -1,6 +1,7 @@
 package io.aitta.orchestrator.topology.rules;
 
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
@@ -12,20 +13,19 @@ import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeMap;
 
 /**
  * Rules for the beginning, the progress and the end of moves. An admin command that breaks them is rejected. A planned
@@ -36,7 +36,7 @@ final class MoveRules {
 
     // ---- by admin command ---------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> beginManual(Topology topology, AdminCommand.MoveReplica command, ByAdmin now) {
+    static TopologyBuilder beginManual(Topology topology, AdminCommand.MoveReplica command, ByAdmin now) {
         PartitionInfo partition = Validation.partition(topology, command.table(), command.partition());
         Validation.requireEpoch(topology, command.expectedEpoch());
         command.from().ifPresent(from -> Validation.node(topology, from));
@@ -61,18 +61,18 @@ final class MoveRules {
         checkNumber(partition, move);
         checkQuorum(partition, move, now.up());
 
-        Move begun = begun(move, topology.moves().begun() + 1, now.nowMillis());
+        var next = topology.toBuilder();
+        Move begun = begin(next, move, now.nowMillis());
         TableInfo table = topology.table(partition.id().table()).orElseThrow();
         int wanted = table.replicasWantedOf(partition);
         int before = partition.voters().size();
         int after = votersAfter(partition, move);
         boolean wouldBeUndone = after > before && after > wanted || after < before && after < wanted;
-        return wouldBeUndone
-                ? List.of(
-                        new TopologyEvent.MovesBegun(
-                                List.of(begun.withReplicasBefore(OptionalInt.of(partition.replicasWanted())))),
-                        new TopologyEvent.ReplicasWanted(partition.id(), after == table.replicas() ? 0 : after))
-                : List.of(new TopologyEvent.MovesBegun(List.of(begun)));
+        if (wouldBeUndone) {
+            next.put(begun.withReplicasBefore(OptionalInt.of(partition.replicasWanted())));
+            setReplicasWanted(next, partition.id(), after == table.replicas() ? 0 : after);
+        }
+        return next;
     }
 
     private static void checkNodes(PartitionInfo partition, Optional<NodeId> from, Optional<NodeId> to) {
@@ -150,16 +150,16 @@ final class MoveRules {
 
     // ---- by plan ------------------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> begin(Topology topology, TopologyCommand.BeginMoves begin) {
+    static TopologyBuilder beginPlanned(Topology topology, TopologyCommand.BeginMoves begin) {
         Validation.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
         var taken = new HashSet<>(topology.moves().byPartition().keySet());
-        var begun = new ArrayList<Move>();
+        var next = topology.toBuilder();
         for (PlannedMove move : begin.moves()) {
             if (fits(topology, move) && taken.add(move.partition())) {
-                begun.add(begun(move, topology.moves().begun() + 1 + begun.size(), begin.nowMillis()));
+                begin(next, move, begin.nowMillis());
             }
         }
-        return begun.isEmpty() ? List.of() : List.of(new TopologyEvent.MovesBegun(List.copyOf(begun)));
+        return next;
     }
 
     private static boolean fits(Topology topology, PlannedMove move) {
@@ -174,17 +174,27 @@ final class MoveRules {
         }
     }
 
-    private static Move begun(PlannedMove move, long id, long nowMillis) {
-        return new Move(id, move.partition(), move.to(), move.from(), move.role(), move.cause(), false, nowMillis);
+    private static Move begin(TopologyBuilder next, PlannedMove plan, long nowMillis) {
+        var move = new Move(
+                next.nextMoveId(),
+                plan.partition(),
+                plan.to(),
+                plan.from(),
+                plan.role(),
+                plan.cause(),
+                false,
+                nowMillis);
+        next.begin(move).describe("%s", Descriptions.begun(move));
+        return move;
     }
 
     // ---- progress and end ---------------------------------------------------------------------------------------
 
     /** @param evenIfPromoted also cancel if the new replica is already a voter */
-    static List<TopologyEvent> cancel(Topology topology, long id, boolean evenIfPromoted) {
+    static TopologyBuilder cancel(Topology topology, long id, boolean evenIfPromoted) {
         Move move = topology.moves().inProgress(id).orElseThrow(() -> isOver(topology.moves(), id));
         if (move.cancelling()) {
-            return List.of();
+            return topology.toBuilder();
         }
         PartitionInfo partition = topology.partition(move.partition()).orElseThrow();
         boolean isPromoted = !evenIfPromoted
@@ -197,9 +207,9 @@ final class MoveRules {
                             + move.to().get() + " is a voter already; wait until it is over, and move the replica"
                             + " back");
         }
-        var events = new ArrayList<TopologyEvent>(List.of(new TopologyEvent.MoveCancelled(move.id())));
-        wantedAgain(topology, move).ifPresent(events::add);
-        return events;
+        var next = topology.toBuilder().put(move.cancelled()).describe("migration %d is being cancelled", id);
+        restoreReplicasWanted(topology, next, move);
+        return next;
     }
 
     private static Validation.Rejected isOver(Moves moves, long id) {
@@ -213,47 +223,56 @@ final class MoveRules {
                 Reason.MOVE_NOT_CANCELLABLE, "move " + id + " is over" + how + "; to undo it, move the replica back");
     }
 
-    /**
-     * Restores the wanted number of replicas that the admin command for a move has changed. Empty if it did not change
-     * it.
-     */
-    static Optional<TopologyEvent> wantedAgain(Topology topology, Move move) {
+    /** Restores the wanted number of replicas, if the admin command for a move has changed it. */
+    static void restoreReplicasWanted(Topology topology, TopologyBuilder next, Move move) {
         int wanted = topology.partition(move.partition()).orElseThrow().replicasWanted();
         int before = move.replicasBefore().orElse(wanted);
-        return before != wanted
-                ? Optional.of(new TopologyEvent.ReplicasWanted(move.partition(), before))
-                : Optional.empty();
+        if (before != wanted) {
+            setReplicasWanted(next, move.partition(), before);
+        }
+    }
+
+    private static void setReplicasWanted(TopologyBuilder next, PartitionId id, int wanted) {
+        String number = wanted == 0 ? "as many replicas as its table" : Descriptions.count(wanted, "replica");
+        next.update(id, partition -> partition.withReplicasWanted(wanted))
+                .describe("%s wants %s", Descriptions.of(id), number);
     }
 
     /**
      * Accepts reports that learners have become voters. Reports about replicas that are not learners change nothing.
      */
-    static List<TopologyEvent> promoted(Topology topology, TopologyCommand.ReportPromoted report) {
-        List<Preference> news = report.promoted().stream()
-                .distinct()
-                .filter(requested -> topology.partition(requested.partition())
-                        .filter(partition -> partition.learners().contains(requested.primary()))
-                        .isPresent())
-                .sorted(Comparator.comparing(Preference::partition))
-                .toList();
-        return news.isEmpty() ? List.of() : List.of(new TopologyEvent.Promoted(news));
-    }
-
-    static List<TopologyEvent> end(Topology topology, TopologyCommand.EndMoves end) {
-        var ends = new TreeMap<Long, MoveEnd>();
-        var events = new ArrayList<TopologyEvent>();
-        for (MoveEnd moveEnd : end.ends()) {
-            Optional<Move> move = topology.moves().inProgress(moveEnd.id());
-            if (move.isPresent()
-                    && ends.putIfAbsent(moveEnd.id(), moveEnd) == null
-                    && moveEnd.outcome() != FinishedMove.Outcome.DONE) {
-                wantedAgain(topology, move.get()).ifPresent(events::add);
+    static TopologyBuilder promoted(Topology topology, TopologyCommand.ReportPromoted report) {
+        var next = topology.toBuilder();
+        for (Preference promoted : new LinkedHashSet<>(report.promoted())) {
+            PartitionId id = promoted.partition();
+            NodeId node = promoted.primary();
+            if (topology.partition(id)
+                    .filter(partition -> partition.learners().contains(node))
+                    .isPresent()) {
+                next.update(id, partition -> partition.withRole(ReplicaInfo.voter(node)))
+                        .describe("the replica of %s on node %s became a voter", Descriptions.of(id), node);
             }
         }
-        if (ends.isEmpty()) {
-            return List.of();
+        return next;
+    }
+
+    static TopologyBuilder end(Topology topology, TopologyCommand.EndMoves command) {
+        var ends = new HashMap<Long, MoveEnd>();
+        command.ends().forEach(end -> ends.putIfAbsent(end.id(), end));
+        var next = topology.toBuilder();
+        for (Move move : topology.moves().inProgress()) {
+            MoveEnd end = ends.get(move.id());
+            if (end == null) {
+                continue;
+            }
+            boolean isDone = end.outcome() == FinishedMove.Outcome.DONE;
+            if (!isDone) {
+                restoreReplicasWanted(topology, next, move);
+            }
+            next.update(move.partition(), partition -> move.ended(partition, isDone))
+                    .end(move, end.outcome(), end.message(), command.nowMillis())
+                    .describe("%s", Descriptions.ended(end));
         }
-        events.add(new TopologyEvent.MovesEnded(List.copyOf(ends.values()), end.nowMillis()));
-        return events;
+        return next;
     }
 }

@@ -9,10 +9,9 @@ import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.RemovedNode;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
-import io.aitta.orchestrator.topology.TopologyEvent;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -38,7 +37,7 @@ final class NodeRules {
                 "zone '" + zone + "' is not 1 to 64 characters of a-z, A-Z, 0-9, '-', '_' and '.'");
     }
 
-    static List<TopologyEvent> register(Topology topology, TopologyCommand.RegisterNode register) {
+    static TopologyBuilder register(Topology topology, TopologyCommand.RegisterNode register) {
         NodeInfo node = register.node();
         for (RemovedNode removed : topology.removed()) {
             Validation.rejectIf(
@@ -51,19 +50,25 @@ final class NodeRules {
         NodeInfo known = topology.node(node.id()).orElse(null);
         if (known == null) {
             var registered = node.withRegisteredEpoch(topology.epoch().next());
-            return withBalance(topology, new TopologyEvent.NodeRegistered(registered), true);
+            return withBalance(topology, add(topology.toBuilder(), registered), true);
         }
         Validation.rejectIf(
                 !known.incarnation().equals(node.incarnation()),
                 Reason.NODE_ID_IN_USE,
                 TopologyState.nodeIdInUse(node.id()));
         var changed = node.withRegisteredEpoch(known.registeredEpoch()).withOverrides(known.overrides());
-        return changed.equals(known)
-                ? List.of()
-                : withBalance(topology, new TopologyEvent.NodeChanged(changed), affectsBalance(known, changed));
+        var next = topology.toBuilder();
+        if (!changed.equals(known)) {
+            next.put(changed).describe("node %s changed its address, zone or weight", Descriptions.of(changed));
+        }
+        return withBalance(topology, next, affectsBalance(known, changed));
     }
 
-    static List<TopologyEvent> setWeight(Topology topology, AdminCommand.SetNodeWeight set) {
+    static TopologyBuilder add(TopologyBuilder next, NodeInfo node) {
+        return next.put(node).describe("node %s joined", Descriptions.of(node));
+    }
+
+    static TopologyBuilder setWeight(Topology topology, AdminCommand.SetNodeWeight set) {
         NodeInfo node = Validation.node(topology, set.node());
         Validation.rejectIf(
                 set.weight() < 0 || set.weight() > NodeInfo.MAX_WEIGHT,
@@ -73,13 +78,13 @@ final class NodeRules {
         return overridden(topology, node, node.overrides().withWeight(set.weight()));
     }
 
-    static List<TopologyEvent> setZone(Topology topology, AdminCommand.SetNodeZone set) {
+    static TopologyBuilder setZone(Topology topology, AdminCommand.SetNodeZone set) {
         NodeInfo node = Validation.node(topology, set.node());
         checkZone(set.zone());
         return overridden(topology, node, node.overrides().withZone(set.zone()));
     }
 
-    static List<TopologyEvent> drain(Topology topology, AdminCommand.DrainNode drain, ByAdmin now) {
+    static TopologyBuilder drain(Topology topology, AdminCommand.DrainNode drain, ByAdmin now) {
         NodeInfo node = Validation.node(topology, drain.node());
         drain.replacement().ifPresent(replacement -> checkReplacement(topology, drain, replacement, now.up()));
         boolean somebody = topology.nodes().stream()
@@ -89,9 +94,9 @@ final class NodeRules {
                 Reason.NOT_ENOUGH_NODES,
                 "node " + drain.node() + " is the last one that can hold replicas; start another one first, or undrain"
                         + " one (it must be up and have a weight above 0)");
-        var drained =
-                new TopologyEvent.NodeOverridden(node.id(), node.overrides().drained(Optional.empty()));
-        Topology after = TopologyState.evolve(topology, List.of(drained));
+        Topology after = topology.toBuilder()
+                .put(node.withOverrides(node.overrides().drained(Optional.empty())))
+                .preview();
         UnmovableReplicas.added(topology, after, now.up()).ifPresent(unmovable -> {
             throw new Validation.Rejected(Reason.NOT_ENOUGH_NODES, unmovableMessage(drain.node(), unmovable));
         });
@@ -134,12 +139,12 @@ final class NodeRules {
                         + table + " " + fewer);
     }
 
-    static List<TopologyEvent> undrain(Topology topology, AdminCommand.UndrainNode undrain) {
+    static TopologyBuilder undrain(Topology topology, AdminCommand.UndrainNode undrain) {
         NodeInfo node = Validation.node(topology, undrain.node());
         return overridden(topology, node, node.overrides().undrained());
     }
 
-    static List<TopologyEvent> remove(Topology topology, AdminCommand.RemoveNode remove, ByAdmin now) {
+    static TopologyBuilder remove(Topology topology, AdminCommand.RemoveNode remove, ByAdmin now) {
         NodeId id = remove.node();
         NodeInfo node = Validation.node(topology, id);
         Validation.rejectIf(
@@ -148,7 +153,7 @@ final class NodeRules {
                 "node " + id + " is the last one of the cluster and cannot be removed");
         int held = topology.partitionsOn(id).size();
         if (held == 0) {
-            return withBalance(topology, new TopologyEvent.NodeRemoved(id), true);
+            return withBalance(topology, topology.toBuilder().remove(id).describe("node %s was removed", id), true);
         }
         Validation.rejectIf(
                 !remove.force(),
@@ -172,27 +177,21 @@ final class NodeRules {
 
     // ---- what follows -------------------------------------------------------------------------------------------
 
-    private static List<TopologyEvent> overridden(Topology topology, NodeInfo node, NodeOverrides overrides) {
+    private static TopologyBuilder overridden(Topology topology, NodeInfo node, NodeOverrides overrides) {
         if (overrides.equals(node.overrides())) {
-            return List.of();
+            return topology.toBuilder();
         }
         NodeInfo after = node.withOverrides(overrides);
         boolean isBack = node.overrides().draining() && !overrides.draining();
-        return withBalance(
-                topology,
-                new TopologyEvent.NodeOverridden(node.id(), overrides),
-                isBack || affectsBalance(node, after));
+        var next = topology.toBuilder().put(after).describe("node %s: %s", node.id(), Descriptions.of(overrides));
+        return withBalance(topology, next, isBack || affectsBalance(node, after));
     }
 
     private static boolean affectsBalance(NodeInfo before, NodeInfo after) {
         return before.weight() != after.weight() || !before.zone().equals(after.zone());
     }
 
-    private static List<TopologyEvent> withBalance(Topology topology, TopologyEvent event, boolean due) {
-        var events = new ArrayList<TopologyEvent>(List.of(event));
-        if (due) {
-            events.addAll(TableRules.balanceDue(topology));
-        }
-        return events;
+    private static TopologyBuilder withBalance(Topology topology, TopologyBuilder next, boolean due) {
+        return due ? TableRules.setBalanceDue(next, topology.tables(), true) : next;
     }
 }

@@ -3,22 +3,24 @@ package io.aitta.orchestrator.topology.rules;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Preference;
+import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.raft.Term;
-import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /** Rules for primaries: reports of new ones, preferred ones, and recovery when a majority is lost. */
 final class PrimaryRules {
@@ -28,34 +30,41 @@ final class PrimaryRules {
      * Accepts reports of new primaries. Reports for unknown partitions, from other nodes or with old terms change
      * nothing.
      */
-    static List<TopologyEvent> report(Topology topology, TopologyCommand.ReportPrimaries report) {
-        var news = new TreeMap<PartitionId, PrimaryReport>();
+    static TopologyBuilder report(Topology topology, TopologyCommand.ReportPrimaries report) {
+        var news = new TreeMap<PartitionId, Primary>();
         for (PrimaryReport reported : report.reports()) {
             PartitionInfo partition = topology.partition(reported.partition()).orElse(null);
             if (partition == null || !partition.isHeldBy(reported.primary().node())) {
                 continue;
             }
-            PrimaryReport rival = news.get(reported.partition());
-            Term newest = rival != null ? rival.primary().term() : partition.term();
+            Primary rival = news.get(reported.partition());
+            Term newest = rival != null ? rival.term() : partition.term();
             if (reported.primary().term().isNewerThan(newest)) {
-                news.put(reported.partition(), reported);
+                news.put(reported.partition(), reported.primary());
             }
         }
-        return news.isEmpty() ? List.of() : List.of(new TopologyEvent.PrimariesReported(List.copyOf(news.values())));
+        var next = topology.toBuilder();
+        news.forEach((id, primary) -> {
+            next.update(id, partition -> partition.withPrimary(primary));
+            next.describe(
+                    "node %s is primary of %s in term %d",
+                    primary.node(), Descriptions.of(id), primary.term().value());
+        });
+        return next;
     }
 
-    static List<TopologyEvent> preferOne(Topology topology, AdminCommand.PreferPrimary command, ByAdmin now) {
+    static TopologyBuilder preferOne(Topology topology, AdminCommand.PreferPrimary command, ByAdmin now) {
         PartitionInfo partition = Validation.partition(topology, command.table(), command.partition());
-        var events = prefer(
+        var next = prefer(
                 topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), command.node()))));
         Validation.requireUp(command.node(), now.up());
-        return events;
+        return next;
     }
 
     /** Sets preferred primaries. If one of them is impossible, none is set. */
-    static List<TopologyEvent> prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
+    static TopologyBuilder prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
         // If a partition is named twice, the last preference counts.
-        var asked = new TreeMap<PartitionId, Preference>();
+        var asked = new TreeMap<PartitionId, NodeId>();
         for (Preference preference : prefer.preferences()) {
             PartitionInfo partition = Validation.partition(topology, preference.partition());
             Validation.node(topology, preference.primary());
@@ -66,18 +75,19 @@ final class PrimaryRules {
                     "node " + preference.primary() + " holds " + Validation.name(partition.id())
                             + " as a learner, which cannot be primary; choose a voter: "
                             + Validation.names(partition.voters()));
-            asked.put(preference.partition(), preference);
+            asked.put(preference.partition(), preference.primary());
         }
-        List<Preference> news = asked.values().stream()
-                .filter(preference -> !topology.partition(preference.partition())
-                        .orElseThrow()
-                        .preferredPrimary()
-                        .equals(preference.primary()))
-                .toList();
-        return news.isEmpty() ? List.of() : List.of(new TopologyEvent.PrimariesPreferred(news));
+        var next = topology.toBuilder();
+        asked.forEach((id, node) -> {
+            if (!topology.partition(id).orElseThrow().preferredPrimary().equals(node)) {
+                next.update(id, partition -> partition.withOrder(node, 0))
+                        .describe("%s prefers node %s as its primary", Descriptions.of(id), node);
+            }
+        });
+        return next;
     }
 
-    static List<TopologyEvent> recover(Topology topology, AdminCommand.RecoverPartition recover, ByAdmin now) {
+    static TopologyBuilder recover(Topology topology, AdminCommand.RecoverPartition recover, ByAdmin now) {
         PartitionInfo partition = Validation.partition(topology, recover.table(), recover.partition());
         for (NodeId survivor : recover.survivors()) {
             Validation.node(topology, survivor);
@@ -106,27 +116,30 @@ final class PrimaryRules {
         // The survivors keep their order of preference.
         List<NodeId> survivors =
                 holders.stream().filter(recover.survivors()::contains).toList();
-        var events = new ArrayList<TopologyEvent>();
+        var next = topology.toBuilder();
         if (move != null) {
-            MoveRules.wantedAgain(topology, move).ifPresent(events::add);
+            MoveRules.restoreReplicasWanted(topology, next, move);
+            String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
+            next.end(move, FinishedMove.Outcome.FAILED, why, now.nowMillis());
         }
-        events.add(new TopologyEvent.PartitionRecovered(partition.id(), survivors, now.nowMillis()));
-        return events;
+        return next.update(partition.id(), lost -> lost.recovering(Set.copyOf(survivors)))
+                .describe(
+                        "%s continues with %s alone: data that only its other replicas had is lost",
+                        Descriptions.of(partition.id()), Descriptions.nodes(survivors));
     }
 
     private static String namesOfUp(List<NodeId> nodes, Set<NodeId> up) {
         return Validation.names(nodes.stream().filter(up::contains).toList());
     }
 
-    static List<TopologyEvent> recovered(Topology topology, TopologyCommand.ReportRecovered report) {
-        List<PartitionId> news = report.partitions().stream()
-                .distinct()
-                .filter(id ->
-                        topology.partition(id).filter(PartitionInfo::recovering).isPresent())
-                .sorted()
-                // An epoch must fit into one log entry. Partitions beyond this limit will be reported again.
-                .limit(TopologyState.MAX_PARTITIONS)
-                .toList();
-        return news.isEmpty() ? List.of() : List.of(new TopologyEvent.RecoveriesDone(news));
+    static TopologyBuilder recovered(Topology topology, TopologyCommand.ReportRecovered report) {
+        var next = topology.toBuilder();
+        for (PartitionId id : new TreeSet<>(report.partitions())) {
+            if (topology.partition(id).filter(PartitionInfo::recovering).isPresent()) {
+                next.update(id, partition -> partition.withRecovering(false))
+                        .describe("%s has recovered", Descriptions.of(id));
+            }
+        }
+        return next;
     }
 }

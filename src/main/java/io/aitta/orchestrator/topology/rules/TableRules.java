@@ -1,5 +1,7 @@
 package io.aitta.orchestrator.topology.rules;
 
+import static io.aitta.orchestrator.topology.rules.Descriptions.count;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.Placement;
@@ -10,15 +12,19 @@ import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
-import io.aitta.orchestrator.topology.TopologyEvent;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /** Rules for creating, changing and dropping tables, and for their numbers of replicas. */
 final class TableRules {
@@ -28,7 +34,7 @@ final class TableRules {
 
     // ---- creating, altering, dropping ---------------------------------------------------------------------------
 
-    static List<TopologyEvent> create(Topology topology, AdminCommand.CreateTable create, ByAdmin now) {
+    static TopologyBuilder create(Topology topology, AdminCommand.CreateTable create, ByAdmin now) {
         String name = create.name();
         int partitions = create.partitions().orElse(now.defaults().partitions());
         Validation.rejectIf(!TABLE_NAME.matcher(name).matches(), Reason.BAD_TABLE_NAME, badName(name));
@@ -62,31 +68,45 @@ final class TableRules {
                         + " replicas in all tables; ask for fewer or drop a table");
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
         var table = new TableInfo(name, topology.epoch().next(), partitions, wanted, false, create.options());
-        var created = new TopologyEvent.TableCreated(
-                table, Placement.place(usable, placed, partitions).orElseThrow());
-        return isAnyAway(topology, now.up())
-                ? List.of(created, new TopologyEvent.BalanceDue(List.of(name), true))
-                : List.of(created);
+        var next = add(
+                topology.toBuilder(),
+                table,
+                Placement.place(usable, placed, partitions).orElseThrow());
+        return isAnyAway(topology, now.up()) ? setBalanceDue(next, List.of(table), true) : next;
     }
 
-    static List<TopologyEvent> alter(Topology topology, AdminCommand.AlterTable alter) {
-        TableOptions before =
-                Validation.ordinaryTable(topology, alter.name(), "altered").options();
+    /** @param placement for each partition its nodes, in order of election preference */
+    static TopologyBuilder add(TopologyBuilder next, TableInfo table, List<List<NodeId>> placement) {
+        var partitions = IntStream.range(0, placement.size())
+                .mapToObj(i -> PartitionInfo.bootstrapped(table.partition(i), placement.get(i)))
+                .toList();
+        return next.put(table, partitions)
+                .describe(
+                        "table '%s' was created with %s of %s",
+                        table.name(), count(table.partitions(), "partition"), count(table.replicas(), "replica"));
+    }
+
+    static TopologyBuilder alter(Topology topology, AdminCommand.AlterTable alter) {
+        TableInfo table = Validation.ordinaryTable(topology, alter.name(), "altered");
+        TableOptions before = table.options();
         var options = new TableOptions(
                 alter.defaultTimeToLiveMillis().orElse(before.defaultTimeToLiveMillis()),
                 alter.defaultConsistency().orElse(before.defaultConsistency()),
                 alter.maxValueBytes().orElse(before.maxValueBytes()));
-        return options.equals(before) ? List.of() : List.of(new TopologyEvent.TableAltered(alter.name(), options));
+        var next = topology.toBuilder();
+        return options.equals(before)
+                ? next
+                : next.put(table.withOptions(options)).describe("table '%s' has new options", table.name());
     }
 
-    static List<TopologyEvent> drop(Topology topology, AdminCommand.DropTable drop) {
+    static TopologyBuilder drop(Topology topology, AdminCommand.DropTable drop) {
         Validation.ordinaryTable(topology, drop.name(), "dropped");
-        return List.of(new TopologyEvent.TableDropped(drop.name()));
+        return topology.toBuilder().drop(drop.name()).describe("table '%s' was dropped", drop.name());
     }
 
     // ---- numbers of replicas ------------------------------------------------------------------------------------
 
-    static List<TopologyEvent> setReplicas(Topology topology, AdminCommand.SetReplicas set, ByAdmin now) {
+    static TopologyBuilder setReplicas(Topology topology, AdminCommand.SetReplicas set, ByAdmin now) {
         boolean isMeta = set.table().equals(TopologyState.META_TABLE);
         TableInfo table = isMeta
                 ? Validation.table(topology, set.table())
@@ -106,12 +126,22 @@ final class TableRules {
             checkNodes(set.table(), set.replicas(), nodes);
             checkMore(topology, table, set.replicas() - table.replicas());
         }
-        boolean changes = table.replicas() != set.replicas()
-                || topology.partitionsOf(table.name()).stream().anyMatch(partition -> partition.replicasWanted() != 0);
-        return changes ? List.of(new TopologyEvent.ReplicasSet(table.name(), set.replicas())) : List.of();
+        var next = topology.toBuilder();
+        List<PartitionInfo> partitions = topology.partitionsOf(table.name());
+        var reset = partitions.stream()
+                .map(partition -> partition.withReplicasWanted(0))
+                .toList();
+        if (table.replicas() == set.replicas() && reset.equals(partitions)) {
+            return next;
+        }
+        topology.moves().inProgress().stream()
+                .filter(move -> move.partition().table().equals(table.name()))
+                .forEach(move -> next.put(move.withReplicasBefore(OptionalInt.empty())));
+        return next.put(table.withReplicas(set.replicas()), reset)
+                .describe("table '%s' wants %s of each partition", table.name(), count(set.replicas(), "replica"));
     }
 
-    static List<TopologyEvent> setLearners(Topology topology, AdminCommand.SetLearners set) {
+    static TopologyBuilder setLearners(Topology topology, AdminCommand.SetLearners set) {
         TableInfo table = Validation.ordinaryTable(topology, set.table(), "given learners");
         NodeRules.checkZone(set.zone());
         Validation.rejectIf(
@@ -124,9 +154,18 @@ final class TableRules {
             checkNodesInZone(topology, set);
             checkMore(topology, table, set.count() - before);
         }
-        boolean changes = set.count() != before
-                || topology.partitionsOf(table.name()).stream().anyMatch(PartitionInfo::keepsLearners);
-        return changes ? List.of(new TopologyEvent.LearnersSet(table.name(), set.zone(), set.count())) : List.of();
+        var next = topology.toBuilder();
+        List<PartitionInfo> partitions = topology.partitionsOf(table.name());
+        var reset = partitions.stream()
+                .map(partition -> partition.withKeepsLearners(false))
+                .toList();
+        if (set.count() == before && reset.equals(partitions)) {
+            return next;
+        }
+        return next.put(table.withLearners(set.zone(), set.count()), reset)
+                .describe(
+                        "table '%s' wants %s of each partition in zone '%s'",
+                        table.name(), count(set.count(), "learner"), set.zone());
     }
 
     private static void checkNodesInZone(Topology topology, AdminCommand.SetLearners set) {
@@ -195,38 +234,43 @@ final class TableRules {
         return topology.nodes().stream().anyMatch(node -> NodeRules.takesReplicas(node) && !up.contains(node.id()));
     }
 
-    static List<TopologyEvent> rebalance(Topology topology, AdminCommand.Rebalance rebalance) {
+    static TopologyBuilder rebalance(Topology topology, AdminCommand.Rebalance rebalance) {
         Validation.requireEpoch(topology, rebalance.expectedEpoch());
-        if (rebalance.table().isEmpty()) {
-            return balanceDue(topology);
+        Collection<TableInfo> tables = rebalance.table().isEmpty()
+                ? topology.tables()
+                : List.of(Validation.ordinaryTable(topology, rebalance.table().get(), "balanced"));
+        return setBalanceDue(topology.toBuilder(), tables, true);
+    }
+
+    /** Marks tables as due for balancing, or as balanced. System tables are never balanced. */
+    static TopologyBuilder setBalanceDue(TopologyBuilder next, Collection<TableInfo> tables, boolean due) {
+        var names = new ArrayList<String>();
+        for (TableInfo table : tables) {
+            if (!table.protectedSystem() && table.balanceDue() != due) {
+                next.put(table.withBalanceDue(due));
+                names.add(table.name());
+            }
         }
-        TableInfo table = Validation.ordinaryTable(topology, rebalance.table().get(), "balanced");
-        return table.balanceDue() ? List.of() : List.of(new TopologyEvent.BalanceDue(List.of(table.name()), true));
+        return names.isEmpty()
+                ? next
+                : next.describe(due ? "%s due for balancing" : "%s balanced", Descriptions.tables(names));
     }
 
-    /** Marks all tables for balancing; empty if they are marked already. */
-    static List<TopologyEvent> balanceDue(Topology topology) {
-        List<String> tables = topology.tables().stream()
-                .filter(table -> !table.protectedSystem() && !table.balanceDue())
-                .map(TableInfo::name)
-                .toList();
-        return tables.isEmpty() ? List.of() : List.of(new TopologyEvent.BalanceDue(tables, true));
-    }
-
-    static List<TopologyEvent> balanced(Topology topology, TopologyCommand.ReportBalanced report) {
+    static TopologyBuilder balanced(Topology topology, TopologyCommand.ReportBalanced report) {
         Validation.requireEpoch(topology, OptionalLong.of(report.expected().value()));
-        List<String> tables = report.tables().stream()
+        var tables = report.tables().stream()
                 .distinct()
-                .filter(name ->
-                        topology.table(name).filter(TableInfo::balanceDue).isPresent())
+                .flatMap(name -> topology.table(name).stream())
                 .toList();
-        return tables.isEmpty() ? List.of() : List.of(new TopologyEvent.BalanceDue(tables, false));
+        return setBalanceDue(topology.toBuilder(), tables, false);
     }
 
-    static List<TopologyEvent> pauseBalancing(Topology topology, AdminCommand.PauseBalancing pause) {
+    static TopologyBuilder pauseBalancing(Topology topology, AdminCommand.PauseBalancing pause) {
+        var next = topology.toBuilder();
         return topology.moves().balancingPaused() == pause.paused()
-                ? List.of()
-                : List.of(new TopologyEvent.BalancingPaused(pause.paused()));
+                ? next
+                : next.pauseBalancing(pause.paused())
+                        .describe(pause.paused() ? "balancing was paused" : "balancing was resumed");
     }
 
     // ---- nodes for tables ---------------------------------------------------------------------------------------

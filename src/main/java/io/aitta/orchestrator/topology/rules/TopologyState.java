@@ -8,9 +8,9 @@ import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -20,8 +20,7 @@ import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 
 /**
- * The rules for changes of the topology. {@link #decide} returns the events of a command, and {@link #evolve} applies
- * them. Events are only valid for the topology on which they were decided, and there they can always be applied.
+ * The rules for changes of the topology. {@link #decide} returns the topology that follows from a command.
  *
  * <p>The rules themselves are in {@link TableRules}, {@link NodeRules}, {@link MoveRules} and {@link PrimaryRules}.
  */
@@ -30,10 +29,7 @@ public final class TopologyState {
     public static final int MAX_PARTITIONS = 4_096;
     /** The maximum number of voters of a partition, and of its learners in one zone. */
     public static final int MAX_REPLICAS = 7;
-    /**
-     * The maximum number of tables. Together with the following two limits, this keeps an encoded topology below 800
-     * kB.
-     */
+    /** The maximum number of tables. With the following two limits, it bounds the size of a topology. */
     public static final int MAX_TABLES = 1_000;
     /** The maximum number of partitions of all tables. */
     public static final int MAX_PARTITIONS_OF_CLUSTER = 32_768;
@@ -41,17 +37,16 @@ public final class TopologyState {
     public static final int MAX_REPLICAS_OF_CLUSTER = 131_072;
 
     private interface CommandRule<O> {
-        List<TopologyEvent> apply(Topology topology, O adminCommand, ByAdmin now);
+        TopologyBuilder apply(Topology topology, O adminCommand, ByAdmin now);
     }
 
-    private static final Map<Class<?>, BiFunction<Topology, TopologyCommand, List<TopologyEvent>>> RULES =
-            new HashMap<>();
+    private static final Map<Class<?>, BiFunction<Topology, TopologyCommand, TopologyBuilder>> RULES = new HashMap<>();
     private static final Map<Class<?>, CommandRule<AdminCommand>> COMMAND_RULES = new HashMap<>();
 
     static {
         rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
         rule(TopologyCommand.RegisterNode.class, NodeRules::register);
-        rule(TopologyCommand.BeginMoves.class, MoveRules::begin);
+        rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
         rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));
         rule(TopologyCommand.ReportPromoted.class, MoveRules::promoted);
         rule(TopologyCommand.EndMoves.class, MoveRules::end);
@@ -83,8 +78,7 @@ public final class TopologyState {
 
     private TopologyState() {}
 
-    private static <C extends TopologyCommand> void rule(
-            Class<C> kind, BiFunction<Topology, C, List<TopologyEvent>> rule) {
+    private static <C extends TopologyCommand> void rule(Class<C> kind, BiFunction<Topology, C, TopologyBuilder> rule) {
         RULES.put(kind, (topology, command) -> rule.apply(topology, kind.cast(command)));
     }
 
@@ -93,7 +87,7 @@ public final class TopologyState {
     }
 
     private static <O extends AdminCommand> void commandRule(
-            Class<O> kind, BiFunction<Topology, O, List<TopologyEvent>> rule) {
+            Class<O> kind, BiFunction<Topology, O, TopologyBuilder> rule) {
         commandRule(kind, (topology, adminCommand, now) -> rule.apply(topology, adminCommand));
     }
 
@@ -103,30 +97,14 @@ public final class TopologyState {
 
     /** Decides what a command changes. The topology itself stays as it is. */
     public static Decision decide(Topology topology, TopologyCommand command) {
-        var rule = RULES.get(command.getClass());
-        if (rule == null) {
-            throw new IllegalArgumentException("unknown command " + command);
-        }
         try {
-            return new Decision.Accepted(rule.apply(topology, command));
+            TopologyBuilder next = RULES.get(command.getClass()).apply(topology, command);
+            return next.changes().isEmpty()
+                    ? new Decision.Unchanged()
+                    : new Decision.Changed(next.build(), next.changes());
         } catch (Validation.Rejected rejected) {
             return new Decision.Rejected(rejected.rejection());
         }
-    }
-
-    /**
-     * The topology one epoch later.
-     *
-     * @throws IllegalArgumentException if the events do not fit the topology
-     */
-    public static Topology evolve(Topology topology, List<TopologyEvent> events) {
-        return evolve(topology, events, topology.epoch().next());
-    }
-
-    private static Topology evolve(Topology topology, List<TopologyEvent> events, Epoch epoch) {
-        var next = new TopologyBuilder(topology);
-        events.forEach(next::apply);
-        return next.finished(epoch);
     }
 
     /**
@@ -134,22 +112,22 @@ public final class TopologyState {
      *
      * @param onRejected called for each rejected command, which is left out
      */
-    public static Decision.Accepted decideAll(
+    public static Decision decideAll(
             Topology topology, List<TopologyCommand> commands, BiConsumer<TopologyCommand, Rejection> onRejected) {
-        var events = new ArrayList<TopologyEvent>();
+        var changes = new ArrayList<String>();
         Topology working = topology;
         for (TopologyCommand command : commands) {
-            Decision decision = decide(working, command);
-            if (decision instanceof Decision.Rejected rejected) {
+            try {
+                TopologyBuilder next = RULES.get(command.getClass()).apply(working, command);
+                changes.addAll(next.changes());
+                working = next.preview();
+            } catch (Validation.Rejected rejected) {
                 onRejected.accept(command, rejected.rejection());
-            } else if (decision instanceof Decision.Accepted accepted
-                    && !accepted.events().isEmpty()) {
-                events.addAll(accepted.events());
-                // The working copy keeps the old epoch, so that no command sees an epoch of its own.
-                working = evolve(working, accepted.events(), topology.epoch());
             }
         }
-        return new Decision.Accepted(events);
+        return changes.isEmpty()
+                ? new Decision.Unchanged()
+                : new Decision.Changed(working.toBuilder().build(), changes);
     }
 
     /** The message for a node whose data directory is not the one that the cluster knows. */
@@ -158,27 +136,26 @@ public final class TopologyState {
                 + " another --node-id: it will be used as a new node";
     }
 
-    private static List<TopologyEvent> bootstrap(Topology topology, TopologyCommand.BootstrapCluster bootstrap) {
+    private static TopologyBuilder bootstrap(Topology topology, TopologyCommand.BootstrapCluster bootstrap) {
         if (topology.epoch().isNewerThan(Epoch.ZERO)) {
             throw new IllegalArgumentException("cluster '" + topology.clusterId() + "' is bootstrapped already");
         }
-        var events = new ArrayList<TopologyEvent>();
-        events.add(new TopologyEvent.ClusterBootstrapped(bootstrap.clusterId()));
-        for (NodeInfo node : bootstrap.nodes()) {
-            events.add(new TopologyEvent.NodeRegistered(
-                    node.withRegisteredEpoch(topology.epoch().next())));
-        }
-        events.add(new TopologyEvent.TableCreated(
+        var withNodes = new Topology(Epoch.ZERO, bootstrap.clusterId(), bootstrap.nodes(), Map.of());
+        var next = withNodes.toBuilder().describe("cluster %s was bootstrapped", bootstrap.clusterId());
+        bootstrap.nodes().forEach(node -> NodeRules.add(next, node.withRegisteredEpoch(Epoch.ZERO.next())));
+        TableRules.add(
+                next,
                 new TableInfo(META_TABLE, Epoch.ZERO, 1, bootstrap.metaReplicas(), true),
-                List.of(bootstrap.metaMembers())));
-        // The first table is created in the same epoch as the cluster. So its command is decided with the old epoch,
-        // but with the new nodes.
-        var withNodes = new Topology(topology.epoch(), bootstrap.clusterId(), bootstrap.nodes(), Map.of());
+                List.of(bootstrap.metaMembers()));
+
         var up = bootstrap.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet());
         if (decide(withNodes, new ByAdmin(bootstrap.firstTable(), up, bootstrap.defaults(), 0))
-                instanceof Decision.Accepted table) {
-            events.addAll(table.events());
+                instanceof Decision.Changed created) {
+            created.next()
+                    .tables()
+                    .forEach(table -> next.put(table, created.next().partitionsOf(table.name())));
+            created.changes().forEach(change -> next.describe("%s", change));
         }
-        return events;
+        return next;
     }
 }

@@ -1,5 +1,5 @@
 /**
- * The state machine of the topology: validates a command, turns it into events or a rejection, and applies events.
+ * The state machine of the topology: validates a command, and returns the next topology or a rejection.
  * Start at {@link io.aitta.orchestrator.topology.rules.TopologyState}.
  */
 package io.aitta.orchestrator.topology.rules;

@@ -7,11 +7,9 @@ import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -40,8 +38,9 @@ class AdminCommandRulesTest {
     @Test
     void aCommandForAPartitionResolvesItsPermanentId() {
         assertThat(decide(new AdminCommand.PreferPrimary("t", 1, N2)))
-                .isEqualTo(new Decision.Accepted(
-                        List.of(new TopologyEvent.PrimariesPreferred(List.of(new Preference(PARTITION, N2))))));
+                .isInstanceOfSatisfying(Decision.Changed.class, changed -> assertThat(
+                                changed.next().partition(PARTITION).map(PartitionInfo::preferredPrimary))
+                        .contains(N2));
     }
 
     @Test

@@ -3,7 +3,6 @@ package io.aitta.orchestrator.topology.rules;
 import static io.aitta.orchestrator.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.orchestrator.topology.rules.TopologyDriver.id;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.aitta.common.NodeId;
@@ -22,7 +21,6 @@ import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
@@ -44,7 +42,6 @@ import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPromoted;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportRecovered;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.raft.Term;
 import java.util.List;
 import java.util.Optional;
@@ -390,23 +387,6 @@ class MoveRulesTest {
                 .extracting(Move::id, move -> move.partition().partition())
                 .containsExactly(tuple(1L, 3), tuple(2L, 0), tuple(3L, 2));
         cluster.unchangedBy(new BeginMoves(cluster.topology().epoch(), plan, 6));
-    }
-
-    @Test
-    void eventsThatDoNotFitAreNotTaken() {
-        for (TopologyEvent event : List.of(
-                new TopologyEvent.MoveCancelled(4),
-                new TopologyEvent.NodeRemoved(id("n9")),
-                new TopologyEvent.NodeRemoved(id("n1")),
-                new TopologyEvent.NodeOverridden(id("n9"), NodeOverrides.NONE),
-                new TopologyEvent.ReplicasSet("none", 1),
-                new TopologyEvent.ReplicasWanted(new PartitionId("default", 1, 16), 1),
-                new TopologyEvent.Promoted(List.of(new Preference(cluster.id("default", 0), id("n4")))),
-                new TopologyEvent.MovesEnded(List.of(new MoveEnd(1, Outcome.DONE, "")), 1))) {
-            assertThatThrownBy(() -> TopologyState.evolve(cluster.topology(), List.of(event)))
-                    .as("%s", event)
-                    .isInstanceOf(IllegalArgumentException.class);
-        }
     }
 
     // ---- primaries ----------------------------------------------------------------------------------------------

@@ -185,7 +185,7 @@ class NodeRulesTest {
         cluster.accept(register("n4"));
         cluster.accept(new SetNodeWeight(id("n1"), 0));
         var n2IsDown = byAdmin(new DrainNode(id("n3"), Optional.empty()), cluster.upBut("n2"));
-        assertThat(cluster.events(n2IsDown))
+        assertThat(cluster.changes(n2IsDown))
                 .as("n1 of weight 0 and n2, which is down, keep theirs")
                 .isNotEmpty();
     }

@@ -11,7 +11,6 @@ import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -50,18 +49,16 @@ final class TopologyDriver {
     }
 
     void accept(TopologyCommand command) {
-        List<TopologyEvent> events = events(command);
-        assertThat(events).as("%s changes something", command).isNotEmpty();
-        topology = TopologyState.evolve(topology, events);
+        topology = Topologies.after(topology, command);
     }
 
-    /** The events that the command would cause. They are not applied. */
-    List<TopologyEvent> events(TopologyCommand command) {
-        return ((Decision.Accepted) TopologyState.decide(topology, command)).events();
+    /** The changes that the command would make. */
+    List<String> changes(TopologyCommand command) {
+        return Topologies.changes(topology, command);
     }
 
     void unchangedBy(TopologyCommand command) {
-        assertThat(events(command)).as("%s changes nothing", command).isEmpty();
+        assertThat(changes(command)).as("%s changes nothing", command).isEmpty();
     }
 
     Rejection rejected(TopologyCommand command) {

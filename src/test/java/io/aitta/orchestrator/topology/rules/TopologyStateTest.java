@@ -27,7 +27,6 @@ import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
-import io.aitta.orchestrator.topology.TopologyEvent;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -79,8 +78,7 @@ class TopologyStateTest {
         List<NodeInfo> nodes = List.of(node("n1", 1));
         var found = new TopologyCommand.BootstrapCluster(
                 "c1", nodes, List.of(id("n1")), 5, create("default", 1, 1), DEFAULTS);
-        var events = ((Decision.Accepted) TopologyState.decide(Topology.EMPTY, found)).events();
-        topology = TopologyState.evolve(Topology.EMPTY, events);
+        topology = Topologies.after(Topology.EMPTY, found);
         assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(5);
         assertThat(topology.partition(PartitionId.META).orElseThrow().voters()).containsExactly(id("n1"));
     }
@@ -166,7 +164,7 @@ class TopologyStateTest {
                         topology,
                         byAdmin(new AlterTable("t", OptionalLong.of(0), Optional.empty(), OptionalInt.empty()), up())))
                 .as("nothing new is no new epoch")
-                .isEqualTo(new Decision.Accepted(List.of()));
+                .isEqualTo(new Decision.Unchanged());
         assertThat(topology.epoch()).isEqualTo(epoch);
     }
 
@@ -227,7 +225,7 @@ class TopologyStateTest {
 
     @Test
     void aNodeThatComesAgainRaisesAnEpochOnlyIfItChanged() {
-        assertThat(events(new RegisterNode(node("n1", 1)))).isEmpty();
+        assertThat(changes(new RegisterNode(node("n1", 1)))).isEmpty();
         accept(new RegisterNode(node("n1", 5)));
         assertThat(topology.node(id("n1")).orElseThrow().weight()).isEqualTo(5);
         assertThat(topology.node(id("n1")).orElseThrow().registeredEpoch()).isEqualTo(new Epoch(1));
@@ -251,12 +249,14 @@ class TopologyStateTest {
         accept(reports(report(first, 3, "n2"), report(first, 2, "n1"), report(PartitionId.META, 1, "n1")));
         assertThat(topology.epoch()).isEqualTo(new Epoch(2));
         assertThat(primary(first)).isEqualTo(new Primary(new Term(3), id("n2")));
-        assertThat(events(reports(report(first, 3, "n2")))).as("the same again").isEmpty();
-        assertThat(events(reports(report(first, 2, "n3")))).as("an older term").isEmpty();
-        assertThat(events(reports(report(new PartitionId("default", 99, 0), 9, "n1"))))
+        assertThat(changes(reports(report(first, 3, "n2"))))
+                .as("the same again")
+                .isEmpty();
+        assertThat(changes(reports(report(first, 2, "n3")))).as("an older term").isEmpty();
+        assertThat(changes(reports(report(new PartitionId("default", 99, 0), 9, "n1"))))
                 .as("a table of that name that was dropped")
                 .isEmpty();
-        assertThat(events(reports(report(first, 9, "n9"))))
+        assertThat(changes(reports(report(first, 9, "n9"))))
                 .as("a node that holds no replica")
                 .isEmpty();
     }
@@ -276,7 +276,7 @@ class TopologyStateTest {
         }
         accept(byAdmin(new AdminCommand.RecoverPartition("default", 0, List.of(id("n1"))), Set.of(id("n1"))));
         assertThat(topology.partition(first).orElseThrow().term()).isEqualTo(new Term(7));
-        assertThat(events(reports(report(first, 6, "n1")))).as("an older term").isEmpty();
+        assertThat(changes(reports(report(first, 6, "n1")))).as("an older term").isEmpty();
         accept(reports(report(first, 8, "n1")));
         assertThat(primary(first)).isEqualTo(new Primary(new Term(8), id("n1")));
     }
@@ -288,10 +288,10 @@ class TopologyStateTest {
         PartitionId partition = topology.table("default").orElseThrow().partition(3);
         long newest = 0;
         for (int term : terms) {
-            List<TopologyEvent> events = events(reports(report(partition, term, "n" + (term % 3 + 1))));
-            assertThat(events.isEmpty()).isEqualTo(term <= newest);
-            if (!events.isEmpty()) {
-                topology = TopologyState.evolve(topology, events);
+            var command = reports(report(partition, term, "n" + (term % 3 + 1)));
+            assertThat(changes(command).isEmpty()).isEqualTo(term <= newest);
+            if (term > newest) {
+                accept(command);
             }
             newest = Math.max(newest, term);
             assertThat(primary(partition).term().value()).isEqualTo(newest);
@@ -309,7 +309,7 @@ class TopologyStateTest {
         accept(new RegisterNode(node("n4", 1)));
         accept(new SetReplicas("default", 4));
         assertThat(topology.table("default").orElseThrow().replicas()).isEqualTo(4);
-        assertThat(events(byAdmin(new SetReplicas("default", 4), Set.of()))).isEmpty();
+        assertThat(changes(byAdmin(new SetReplicas("default", 4), Set.of()))).isEmpty();
         assertThat(rejected(new SetReplicas("default", 5)).reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
         assertThat(rejected(new SetReplicas("default", 0)).reason()).isEqualTo(Reason.BAD_REPLICAS);
         assertThat(rejected(new SetReplicas("default", 8)).reason()).isEqualTo(Reason.BAD_REPLICAS);
@@ -333,7 +333,7 @@ class TopologyStateTest {
         accept(new AdminCommand.SetNodeZone(id("n3"), "west"));
         accept(new SetLearners("default", "west", 1));
         assertThat(topology.table("default").orElseThrow().learners()).containsExactly(Map.entry("west", 1));
-        assertThat(events(new SetLearners("default", "west", 1))).isEmpty();
+        assertThat(changes(new SetLearners("default", "west", 1))).isEmpty();
         assertThat(rejected(new SetLearners("default", "west", 2)).reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
         Rejection nowhere = rejected(new SetLearners("default", "north", 1));
         assertThat(nowhere.reason()).isEqualTo(Reason.BAD_ZONE);
@@ -368,7 +368,7 @@ class TopologyStateTest {
         accept(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()));
         assertThat(topology.tables())
                 .allSatisfy(table -> assertThat(table.balanceDue()).isEqualTo(!table.protectedSystem()));
-        assertThat(events(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty())))
+        assertThat(changes(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty())))
                 .isEmpty();
         assertThat(rejected(new AdminCommand.Rebalance(Optional.of("none"), OptionalLong.empty()))
                         .reason())
@@ -378,7 +378,7 @@ class TopologyStateTest {
                 .isEqualTo(Reason.TABLE_PROTECTED);
         accept(new AdminCommand.PauseBalancing(true));
         assertThat(topology.moves().balancingPaused()).isTrue();
-        assertThat(events(new AdminCommand.PauseBalancing(true))).isEmpty();
+        assertThat(changes(new AdminCommand.PauseBalancing(true))).isEmpty();
     }
 
     @Test
@@ -400,8 +400,7 @@ class TopologyStateTest {
         var ids = nodes.stream().map(NodeInfo::id).toList();
         var first = new CreateTable("default", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
         var found = new TopologyCommand.BootstrapCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULTS);
-        var decision = (Decision.Accepted) TopologyState.decide(Topology.EMPTY, found);
-        return TopologyState.evolve(Topology.EMPTY, decision.events());
+        return Topologies.after(Topology.EMPTY, found);
     }
 
     private CreateTable create(String name, int partitions, int replicas) {
@@ -418,8 +417,8 @@ class TopologyStateTest {
         accept(byAdmin(adminCommand, up()));
     }
 
-    private List<TopologyEvent> events(AdminCommand adminCommand) {
-        return events(byAdmin(adminCommand, up()));
+    private List<String> changes(AdminCommand adminCommand) {
+        return changes(byAdmin(adminCommand, up()));
     }
 
     private Rejection rejected(AdminCommand adminCommand) {
@@ -427,11 +426,11 @@ class TopologyStateTest {
     }
 
     private void accept(TopologyCommand command) {
-        topology = TopologyState.evolve(topology, events(command));
+        topology = Topologies.after(topology, command);
     }
 
-    private List<TopologyEvent> events(TopologyCommand command) {
-        return ((Decision.Accepted) TopologyState.decide(topology, command)).events();
+    private List<String> changes(TopologyCommand command) {
+        return Topologies.changes(topology, command);
     }
 
     private Rejection rejected(TopologyCommand command) {

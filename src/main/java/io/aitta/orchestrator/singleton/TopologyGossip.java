@@ -1,31 +1,41 @@
 package io.aitta.orchestrator.singleton;
 
 import io.aitta.node.config.CborMessage;
-import io.aitta.orchestrator.topology.EpochChange;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.rules.TopologyState;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.apache.pekko.actor.typed.ActorRef;
+import java.util.concurrent.CompletionStage;
+import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
-import org.apache.pekko.actor.typed.receptionist.Receptionist;
-import org.apache.pekko.actor.typed.receptionist.ServiceKey;
+import org.apache.pekko.cluster.ddata.Key;
 import org.apache.pekko.cluster.ddata.LWWRegister;
+import org.apache.pekko.cluster.ddata.LWWRegisterKey;
 import org.apache.pekko.cluster.ddata.typed.javadsl.DistributedData;
 import org.apache.pekko.cluster.ddata.typed.javadsl.Replicator;
 import org.apache.pekko.cluster.ddata.typed.javadsl.ReplicatorMessageAdapter;
+import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.util.ByteString;
 
-/** Receives topologies from {@link TopologyPublisher}, for the node's {@link TopologyView} and the copy on its disk. */
-final class TopologySubscriber extends AbstractBehavior<TopologySubscriber.Message> {
-    static final ServiceKey<Message> SERVICE = ServiceKey.create(Message.class, "aitta-topology");
+/**
+ * Spreads the topology as one register of Distributed Data. The orchestrator writes it to all nodes at once, and gossip
+ * brings it to those that missed the write. On each node, this actor passes it on to the {@link TopologyView} and to the
+ * copy on disk. A node may skip epochs.
+ */
+final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
+    /** The encoded topology. The register's clock is the epoch, so the newest one wins. */
+    private static final Key<LWWRegister<ByteString>> KEY = LWWRegisterKey.create("aitta-topology");
+
+    static final String NAME = "aitta-topology";
+
+    /** Short, because it passes whenever a node is away. The write has been sent by then, and is not undone. */
+    private static final Duration WRITE_TIMEOUT = Duration.ofMillis(10);
 
     // The pause between two writes to disk. The first write has none, because replicas start only when it is done.
     private static final Duration CACHE_PAUSE = Duration.ofMillis(100);
@@ -33,13 +43,11 @@ final class TopologySubscriber extends AbstractBehavior<TopologySubscriber.Messa
 
     sealed interface Message {}
 
-    /** @param change the change from the epoch before; empty if the topology changed by more than that */
-    record NewEpoch(
-            String clusterId, long epoch, Optional<byte[]> change, ActorRef<TopologyPublisher.Message> publisher)
-            implements Message, CborMessage {}
-
-    /** @param topology the whole topology, encoded */
-    record Whole(byte[] topology) implements Message, CborMessage {}
+    /**
+     * Follows each write. Distributed Data notifies subscribers only periodically, and until then a client would not
+     * find its change at another node.
+     */
+    record Flush() implements Message, CborMessage {}
 
     private record Gossiped(Replicator.SubscribeResponse<LWWRegister<ByteString>> response) implements Message {}
 
@@ -53,19 +61,39 @@ final class TopologySubscriber extends AbstractBehavior<TopologySubscriber.Messa
     private final TimerScheduler<Message> timers;
     private boolean caching;
 
+    static void publish(ActorSystem<?> system, Topology topology) {
+        var data = DistributedData.get(system);
+        var bytes = ByteString.fromArrayUnsafe(TopologyCodec.encode(topology));
+        var register = LWWRegister.create(data.selfUniqueAddress(), bytes, (before, value) -> topology.epoch()
+                .value());
+        var toAll = new Replicator.WriteAll(WRITE_TIMEOUT);
+        CompletionStage<Replicator.UpdateResponse<LWWRegister<ByteString>>> written = AskPattern.ask(
+                data.replicator(),
+                replyTo -> new Replicator.Update<>(KEY, register, toAll, replyTo, register::merge),
+                Duration.ofSeconds(1),
+                system.scheduler());
+        // Whatever the outcome: gossip reaches the nodes that have not acknowledged.
+        written.whenComplete((response, timeout) -> {
+            for (var member : Cluster.get(system).state().getMembers()) {
+                String path = member.address() + "/system/" + NAME;
+                system.classicSystem().actorSelection(path).tell(new Flush(), null);
+            }
+        });
+    }
+
     static Behavior<Message> create(TopologyView view, ClusterFile clusterFile) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> DistributedData.withReplicatorMessageAdapter(
                 (ReplicatorMessageAdapter<Message, LWWRegister<ByteString>> replicator) -> {
-                    replicator.subscribe(TopologyPublisher.KEY, Gossiped::new);
-                    context.getSystem().receptionist().tell(Receptionist.register(SERVICE, context.getSelf()));
-                    return new TopologySubscriber(context, timers, view, clusterFile);
+                    replicator.subscribe(KEY, Gossiped::new);
+
+                    return new TopologyGossip(context, timers, view, clusterFile);
                 })));
     }
 
-    private TopologySubscriber(
+    private TopologyGossip(
             ActorContext<Message> context, TimerScheduler<Message> timers, TopologyView view, ClusterFile clusterFile) {
         super(context);
-        context.setLoggerName(TopologySubscriber.class);
+        context.setLoggerName(TopologyGossip.class);
         this.timers = timers;
         this.view = view;
         this.clusterFile = clusterFile;
@@ -74,30 +102,21 @@ final class TopologySubscriber extends AbstractBehavior<TopologySubscriber.Messa
     @Override
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
-                .onMessage(NewEpoch.class, this::onNewEpoch)
-                .onMessage(Whole.class, whole -> take(TopologyCodec.decode(whole.topology())))
+                .onMessage(Flush.class, flush -> onFlush())
                 .onMessage(Gossiped.class, this::onGossiped)
                 .onMessage(CacheNow.class, now -> onCacheNow())
                 .onMessage(Cached.class, this::onCached)
                 .build();
     }
 
-    private Behavior<Message> onNewEpoch(NewEpoch message) {
-        Topology now = view.current();
-        if (message.epoch() <= now.epoch().value() || !view.accepts(message.clusterId())) {
-            return this;
-        }
-        if (message.change().isPresent() && message.epoch() == now.epoch().value() + 1) {
-            EpochChange change = EpochCodec.decode(message.change().get());
-            return take(TopologyState.evolve(now, change.events()));
-        }
-        message.publisher().tell(new TopologyPublisher.AskWhole(getContext().getSelf()));
+    private Behavior<Message> onFlush() {
+        DistributedData.get(getContext().getSystem()).replicator().tell(Replicator.flushChanges());
         return this;
     }
 
     private Behavior<Message> onGossiped(Gossiped gossiped) {
         if (gossiped.response() instanceof Replicator.Changed<LWWRegister<ByteString>> changed) {
-            LWWRegister<ByteString> register = changed.get(TopologyPublisher.KEY);
+            LWWRegister<ByteString> register = changed.get(KEY);
             if (register.timestamp() > view.current().epoch().value()) {
                 return take(TopologyCodec.decode(register.getValue().toArray()));
             }

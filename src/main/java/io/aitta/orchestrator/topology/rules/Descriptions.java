@@ -1,0 +1,88 @@
+package io.aitta.orchestrator.topology.rules;
+
+import io.aitta.common.HostPort;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.orchestrator.topology.Move;
+import io.aitta.orchestrator.topology.NodeInfo;
+import io.aitta.orchestrator.topology.NodeOverrides;
+import io.aitta.orchestrator.topology.ReplicaInfo;
+import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/** Phrases for the sentences of the topology's history. */
+final class Descriptions {
+    private Descriptions() {}
+
+    static String begun(Move move) {
+        String what = move.role() == ReplicaInfo.Role.LEARNER && move.to().isPresent() ? "a learner" : "a replica";
+        String way = move.to().isPresent() && move.from().isPresent()
+                ? "moves from node " + move.from().get() + " to node "
+                        + move.to().get()
+                : move.to()
+                        .map(to -> "comes to node " + to)
+                        .orElseGet(() -> "leaves node " + move.from().orElseThrow());
+        return "migration " + move.id() + " begins: " + what + " of " + of(move.partition()) + " " + way + " ("
+                + why(move.cause()) + ")";
+    }
+
+    private static String why(Move.Cause cause) {
+        return switch (cause) {
+            case REPAIR -> "a replica was lost";
+            case MANUAL -> "manual";
+            case FILL -> "too few replicas";
+            case DRAIN -> "its node is drained";
+            case EXCESS -> "too many replicas";
+            case ZONE -> "for its zone";
+            case BALANCE -> "for the balance";
+        };
+    }
+
+    static String ended(MoveEnd end) {
+        String how =
+                switch (end.outcome()) {
+                    case DONE -> "is done";
+                    case CANCELLED -> "was cancelled";
+                    case FAILED -> "failed";
+                };
+        return "migration " + end.id() + " " + how + (end.message().isEmpty() ? "" : ": " + end.message());
+    }
+
+    static String of(NodeInfo node) {
+        return node.id() + " (" + HostPort.of(node.host(), node.grpcPort()) + ", zone '" + node.zone() + "', weight "
+                + node.weight() + ")";
+    }
+
+    static String of(NodeOverrides overrides) {
+        var words = new ArrayList<String>();
+        if (overrides.lost()) {
+            words.add("declared lost");
+        } else if (overrides.draining()) {
+            words.add("drained"
+                    + overrides.replacedBy().map(to -> " to node " + to).orElse(""));
+        }
+        overrides.weight().ifPresent(weight -> words.add("weight " + weight));
+        overrides.zone().ifPresent(zone -> words.add("zone '" + zone + "'"));
+        return words.isEmpty() ? "all overrides removed" : String.join(", ", words);
+    }
+
+    static String tables(List<String> tables) {
+        String names = tables.stream().map(name -> "'" + name + "'").collect(Collectors.joining(", "));
+        return tables.size() == 1 ? "table " + names + " is" : "tables " + names + " are";
+    }
+
+    static String nodes(List<NodeId> nodes) {
+        return (nodes.size() == 1 ? "node " : "nodes ")
+                + nodes.stream().map(NodeId::value).collect(Collectors.joining(", "));
+    }
+
+    static String of(PartitionId partition) {
+        return partition.table() + "/" + partition.partition();
+    }
+
+    static String count(int count, String thing) {
+        return count + " " + thing + (count == 1 ? "" : "s");
+    }
+}

@@ -668,7 +668,7 @@ final class Node implements AutoCloseable {
                         ports.http(),
                         node.zone(),
                         node.weight())
-                .withRedisPort(ports.redis());
+                .withRedisEndpoint(ports.redis() == 0 ? "" : HostPort.of(node.host(), ports.redis()));
     }
 
     /** The ports that the node has opened. */

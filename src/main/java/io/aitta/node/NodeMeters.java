@@ -8,7 +8,7 @@ import io.aitta.common.ApiEnums;
 import io.aitta.common.NodeId;
 import io.aitta.node.health.Fault;
 import io.aitta.orchestrator.singleton.TopologyView;
-import io.aitta.orchestrator.topology.FinishedMove;
+import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -45,7 +45,7 @@ final class NodeMeters {
     private final MeterRegistry registry;
     private final NodeId self;
     private final TopologySource messages;
-    private final Map<FinishedMove.Outcome, Counter> finishedMoves = new EnumMap<>(FinishedMove.Outcome.class);
+    private final Map<Move.Outcome, Counter> finishedMoves = new EnumMap<>(Move.Outcome.class);
     /** Ids of the finished moves in the last topology that {@link #countEndedMoves} got; null before the first one. */
     private Set<Long> countedMoves;
 
@@ -197,7 +197,7 @@ final class NodeMeters {
                 "1 if the orchestrator runs on this node, else 0",
                 messages,
                 all -> isOrchestrator() ? 1 : 0);
-        for (var outcome : FinishedMove.Outcome.values()) {
+        for (var outcome : Move.Outcome.values()) {
             finishedMoves.put(
                     outcome,
                     Counter.builder("aitta.migrations.ended")
@@ -214,10 +214,9 @@ final class NodeMeters {
     /** Counts the moves that have finished since the last call. Call this for every new topology, one at a time. */
     void countEndedMoves(Topology topology) {
         var ended = new HashSet<Long>();
-        for (FinishedMove move : topology.moves().ended()) {
-            ended.add(move.move().id());
-            boolean isNew =
-                    countedMoves != null && !countedMoves.contains(move.move().id());
+        for (Move move : topology.moves().ended()) {
+            ended.add(move.id());
+            boolean isNew = countedMoves != null && !countedMoves.contains(move.id());
             if (isNew && isOrchestrator()) {
                 finishedMoves.get(move.outcome()).increment();
             }

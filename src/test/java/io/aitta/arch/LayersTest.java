@@ -68,12 +68,12 @@ class LayersTest {
     }
 
     @Test
-    void raftAndTheTopologyRulesDoNotUseProtobuf() {
+    void raftDoesNotUseProtobuf() {
         noClasses()
                 .that()
                 .resideInAnyPackage(PURE)
                 .and()
-                .resideOutsideOfPackage("io.aitta.kv..")
+                .resideOutsideOfPackages("io.aitta.kv..", "io.aitta.orchestrator..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")

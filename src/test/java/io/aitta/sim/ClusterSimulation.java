@@ -12,11 +12,11 @@ import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Input;
 import io.aitta.raft.Membership;
 import io.aitta.raft.PeerMessage;
@@ -131,8 +131,8 @@ final class ClusterSimulation {
                 IntStream.rangeClosed(1, NODES).mapToObj(this::info).toList();
         List<NodeId> ids = initialVoters.stream().map(NodeInfo::id).toList();
         ids.forEach(id -> nodes.put(id, new SimNode(this, id)));
-        var table =
-                new AdminCommand.CreateTable("t", OptionalInt.of(partitions), OptionalInt.of(3), TableOptions.DEFAULT);
+        var table = new AdminCommand.CreateTable(
+                "t", OptionalInt.of(partitions), OptionalInt.of(3), TableOptions.getDefaultInstance());
         var defaults = new TopologyCommand.TableDefaults(partitions, 3);
         change(new TopologyCommand.BootstrapCluster("c", initialVoters, ids.subList(0, 3), 3, table, defaults));
     }

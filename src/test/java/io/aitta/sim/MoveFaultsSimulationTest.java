@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
@@ -62,17 +61,14 @@ class MoveFaultsSimulationTest {
 
     private record Fault(MigrationPhase step, Victim victim, Source source, Away away, long seed) {
         /** The outcomes that are allowed. A move is undone only on request, or if its target is away for too long. */
-        Set<FinishedMove.Outcome> outcomes() {
+        Set<Move.Outcome> outcomes() {
             boolean isHopeless = victim == Victim.TARGET && away == Away.LONGER_THAN_A_MOVE_WAITS;
             return switch (step) {
-                case MIGRATION_PHASE_ROLLING_BACK ->
-                    EnumSet.of(FinishedMove.Outcome.CANCELLED, FinishedMove.Outcome.FAILED);
+                case MIGRATION_PHASE_ROLLING_BACK -> EnumSet.of(Move.Outcome.CANCELLED, Move.Outcome.FAILED);
                 // The removal of the old replica may be requested before anybody notices that the new one is away.
                 case MIGRATION_PHASE_PRIMARY_TRANSFER, MIGRATION_PHASE_LEAVING ->
-                    isHopeless
-                            ? EnumSet.of(FinishedMove.Outcome.DONE, FinishedMove.Outcome.FAILED)
-                            : EnumSet.of(FinishedMove.Outcome.DONE);
-                default -> EnumSet.of(isHopeless ? FinishedMove.Outcome.FAILED : FinishedMove.Outcome.DONE);
+                    isHopeless ? EnumSet.of(Move.Outcome.DONE, Move.Outcome.FAILED) : EnumSet.of(Move.Outcome.DONE);
+                default -> EnumSet.of(isHopeless ? Move.Outcome.FAILED : Move.Outcome.DONE);
             };
         }
     }
@@ -94,7 +90,7 @@ class MoveFaultsSimulationTest {
                 "MIGRATION_PHASE_FAILED"
             })
     void whoeverCrashesAtThisStepTheMoveCompletesOrRollsBackAndLeavesNothingBehind(MigrationPhase step) {
-        var outcomes = new EnumMap<FinishedMove.Outcome, Integer>(FinishedMove.Outcome.class);
+        var outcomes = new EnumMap<Move.Outcome, Integer>(Move.Outcome.class);
         for (Victim victim : Victim.values()) {
             for (Source source : Source.values()) {
                 // Only a primary transfers its role.
@@ -110,7 +106,7 @@ class MoveFaultsSimulationTest {
         System.out.printf("crashes while %s: %s%n", step, outcomes);
     }
 
-    private static FinishedMove.Outcome outcomeOf(Fault fault) {
+    private static Move.Outcome outcomeOf(Fault fault) {
         var trace = new Trace();
         try {
             return new Round(fault, trace).play();
@@ -132,7 +128,7 @@ class MoveFaultsSimulationTest {
             this.world = ClusterSimulation.withoutCrashes(fault.seed, 1, trace);
         }
 
-        FinishedMove.Outcome play() {
+        Move.Outcome play() {
             world.runUntil("the partition has data", () -> primary()
                     .filter(member -> member.store().applied().value() > FILLING)
                     .isPresent());
@@ -163,7 +159,7 @@ class MoveFaultsSimulationTest {
             var outcome = world.topology().moves().ended(id).orElseThrow().outcome();
             assertThat(outcome).isIn(fault.outcomes());
             var wanted = new HashSet<>(before);
-            if (outcome == FinishedMove.Outcome.DONE) {
+            if (outcome == Move.Outcome.DONE) {
                 wanted.remove(source);
                 wanted.add(target);
             }

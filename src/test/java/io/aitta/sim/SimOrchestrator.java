@@ -7,7 +7,6 @@ import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.Reconciler;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.PartitionInfo;
@@ -173,7 +172,7 @@ final class SimOrchestrator {
         if (world.bug == ClusterBug.END_BEFORE_REMOVED
                 && adminCommand instanceof ReplicaCommand.Remove
                 && move != null) {
-            var outcome = move.cancelling() ? FinishedMove.Outcome.CANCELLED : FinishedMove.Outcome.DONE;
+            var outcome = move.cancelling() ? Move.Outcome.CANCELLED : Move.Outcome.DONE;
             writes.add(new TopologyCommand.EndMoves(List.of(new TopologyCommand.MoveEnd(move.id(), outcome, "")), 0));
         }
         ReplicaCommand sent = given;

@@ -14,6 +14,7 @@ import static io.aitta.proto.v1.CheckKind.CHECK_KIND_REPLICA;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -21,7 +22,6 @@ import io.aitta.node.health.Fault;
 import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.balancer.UnmovableReplicas;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
-import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.agent.NodeAgents.Disk;
 import io.aitta.partition.agent.NodeAgents.Vitals;
@@ -267,7 +267,7 @@ final class CheckRules {
         }
         for (SpaceShortage shortage : cluster.planned().shortages()) {
             // An imbalance puts no data at risk.
-            var severity = shortage.cause() == Move.Cause.BALANCE ? CHECK_VERDICT_HEALTHY : CHECK_VERDICT_DEGRADED;
+            var severity = shortage.cause() == MOVE_CAUSE_BALANCE ? CHECK_VERDICT_HEALTHY : CHECK_VERDICT_DEGRADED;
             add(severity, CHECK_KIND_DISK, shortage.message())
                     .setNode(shortage.node().value());
         }

@@ -1,9 +1,7 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
-import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -17,7 +15,6 @@ import io.aitta.raft.GroupStatus;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -32,7 +29,7 @@ final class LivePartition {
         var moves = topology.moves().byPartition();
         boolean isInMinority = MinorityView.of(topology, reports::isUp).isPresent();
         return partitions.stream()
-                .map(info -> of(info, plain(topology, info, moves), reports, isInMinority))
+                .map(info -> of(info, PublicTopology.partition(topology, info, moves), reports, isInMinority))
                 .toList();
     }
 
@@ -40,17 +37,8 @@ final class LivePartition {
     static List<Partition> on(NodeId node, Topology topology, LiveStateCollector.Reports reports) {
         var moves = topology.moves().byPartition();
         return topology.partitionsOn(node).stream()
-                .map(info -> ofOne(info, plain(topology, info, moves), node, reports))
+                .map(info -> ofOne(info, PublicTopology.partition(topology, info, moves), node, reports))
                 .toList();
-    }
-
-    /** The partition as in the topology, without its live state. */
-    private static Partition plain(Topology topology, PartitionInfo partition, Map<PartitionId, Move> inProgress) {
-        Move move = inProgress.get(partition.id());
-        int wanted = topology.table(partition.id().table())
-                .map(table -> table.replicasWantedOf(partition))
-                .orElse(partition.replicasWanted());
-        return TopologyEncoder.encode(partition, wanted, move == null ? 0 : move.id());
     }
 
     private static Partition of(

@@ -1,23 +1,20 @@
 package io.aitta.api.admin;
 
-import io.aitta.common.ApiEnums;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.reconciler.MoveSteps;
 import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
-import io.aitta.proto.v1.MoveCause;
 import io.aitta.raft.GroupStatus;
 import java.util.Optional;
 
 /**
- * Converts moves to messages of the API. The progress is not stored anywhere. It is derived from the group's membership
+ * Adds the progress to the message of a move. It is not stored anywhere. It is derived from the group's membership
  * and from the report of the node that receives the replica.
  */
 final class MigrationEncoder {
@@ -41,9 +38,9 @@ final class MigrationEncoder {
                         .clearMessage()
                         .build());
         return inProgress.or(() -> topology.moves().ended().stream()
-                .filter(ended -> ended.move().partition().equals(partition))
+                .filter(ended -> ended.partition().equals(partition))
                 .reduce((before, after) -> after)
-                .map(MigrationEncoder::ended));
+                .map(Move::message));
     }
 
     /**
@@ -52,43 +49,14 @@ final class MigrationEncoder {
      */
     private static Migration inProgress(Move move, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         MigrationPhase phase = phase(move, report, target);
-        var message = of(move).setPhase(phase)
+        var message = move.message().toBuilder()
+                .setPhase(phase)
                 .setPercent(percent(move, phase, report, target))
                 .setMessage(message(phase, move, report, target));
         target.ifPresent(
                 replica -> message.setReceivedBytes(replica.receivedBytes()).setSnapshotBytes(replica.snapshotBytes()));
         peer(move, report).ifPresent(peer -> message.setLag(lag(report.get(), peer)));
         return message.build();
-    }
-
-    static Migration ended(FinishedMove ended) {
-        return of(ended.move())
-                .setPhase(
-                        switch (ended.outcome()) {
-                            case DONE -> MigrationPhase.MIGRATION_PHASE_DONE;
-                            case CANCELLED -> MigrationPhase.MIGRATION_PHASE_CANCELLED;
-                            case FAILED -> MigrationPhase.MIGRATION_PHASE_FAILED;
-                        })
-                .setPercent(ended.outcome() == FinishedMove.Outcome.DONE ? 100 : 0)
-                .setMessage(ended.message())
-                .setEndedMillis(ended.endedMillis())
-                .build();
-    }
-
-    static MoveCause cause(Move.Cause cause) {
-        return ApiEnums.of(MoveCause.class, cause.name());
-    }
-
-    private static Migration.Builder of(Move move) {
-        return Migration.newBuilder()
-                .setId(move.id())
-                .setTable(move.partition().table())
-                .setPartition(move.partition().partition())
-                .setFrom(move.from().map(NodeId::value).orElse(""))
-                .setTo(move.to().map(NodeId::value).orElse(""))
-                .setLearner(move.to().isPresent() && move.role() == ReplicaInfo.Role.LEARNER)
-                .setCause(cause(move.cause()))
-                .setStartedMillis(move.startedMillis());
     }
 
     private static MigrationPhase phase(Move move, Optional<PartitionReport> report, Optional<ReplicaReport> target) {

@@ -18,7 +18,7 @@ record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
     /** Empty if a majority is reached. Nodes that an operator has declared lost do not count. */
     static Optional<MinorityView> of(Topology topology, Predicate<NodeId> isReached) {
         var nodes = topology.nodes().stream()
-                .filter(node -> !node.overrides().lost())
+                .filter(node -> !node.lost())
                 .map(NodeInfo::id)
                 .collect(Collectors.partitioningBy(isReached));
         var view = new MinorityView(nodes.get(true), nodes.get(false));

@@ -8,13 +8,13 @@ import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.RemovedNode;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.agent.NodeAgents.NodeReport;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
@@ -66,9 +66,9 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
         // The topology lists removed data directories. Several of them may have had the same node id, and a present
         // node may have it too.
         var removed = new LinkedHashSet<String>();
-        for (RemovedNode node : topology.removed()) {
-            removed.remove(node.id().value());
-            removed.add(node.id().value());
+        for (RemovedNodeRecord node : topology.removed()) {
+            removed.remove(node.getNode());
+            removed.add(node.getNode());
         }
         now.getNodesList().forEach(node -> removed.remove(node.getId()));
         return removed.stream()
@@ -194,9 +194,8 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
             boolean isLast = partition.replicas().stream()
                     .map(ReplicaInfo::node)
                     .filter(other -> !other.equals(node))
-                    .noneMatch(other -> topology.node(other)
-                            .filter(info -> !info.overrides().lost())
-                            .isPresent());
+                    .noneMatch(other ->
+                            topology.node(other).filter(info -> !info.lost()).isPresent());
             if (isLast) {
                 message.addLost(name(partition));
             }

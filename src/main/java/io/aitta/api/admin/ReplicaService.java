@@ -12,7 +12,7 @@ import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.Moves;
+import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
@@ -43,7 +43,6 @@ import io.aitta.proto.v1.RemoveReplicaRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.TransferPrimaryResponse;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -137,9 +136,9 @@ record ReplicaService(
             waiting.shortages().forEach(shortage -> message.addSpaceShortages(shortage.message()));
             if (request.getEnded()) {
                 topology.moves().ended().stream()
-                        .filter(ended -> table.isEmpty()
-                                || ended.move().partition().table().equals(table))
-                        .map(MigrationEncoder::ended)
+                        .filter(ended ->
+                                table.isEmpty() || ended.partition().table().equals(table))
+                        .map(Move::message)
                         .forEach(message::addMigrations);
             }
             return message.build();
@@ -174,7 +173,7 @@ record ReplicaService(
     /** The plan that the orchestrator would make if it balanced the tables now, even if balancing is paused. */
     private RebalanceResponse plan(Topology topology, Optional<String> table, DiskCapacity capacity) {
         var lost = topology.nodes().stream()
-                .filter(node -> node.overrides().lost())
+                .filter(NodeInfo::lost)
                 .map(NodeInfo::id)
                 .collect(Collectors.toSet());
         Predicate<PartitionId> wanted =
@@ -189,7 +188,7 @@ record ReplicaService(
                         .setPartition(move.partition().partition())
                         .setFrom(move.from().map(NodeId::value).orElse(""))
                         .setTo(move.to().map(NodeId::value).orElse(""))
-                        .setCause(MigrationEncoder.cause(move.cause()))
+                        .setCause(move.cause())
                         .setLearner(move.to().isPresent() && move.role() == ReplicaInfo.Role.LEARNER)));
         long transfers = plan.preferences().stream()
                 .filter(preference -> wanted.test(preference.partition()))
@@ -198,20 +197,12 @@ record ReplicaService(
     }
 
     private static Topology due(Topology topology, Optional<String> table) {
-        Map<TableInfo, List<PartitionInfo>> tables = new HashMap<>();
+        var next = topology.toBuilder().pauseBalancing(false);
         for (TableInfo info : topology.tables()) {
-            boolean due =
-                    !info.protectedSystem() && (table.isEmpty() || table.get().equals(info.name()));
-            tables.put(info.withBalanceDue(due), topology.partitionsOf(info.name()));
+            boolean due = !info.isMeta() && (table.isEmpty() || table.get().equals(info.name()));
+            next.put(info.withBalanceDue(due));
         }
-        var moves = topology.moves();
-        return new Topology(
-                topology.epoch(),
-                topology.clusterId(),
-                topology.nodes(),
-                tables,
-                new Moves(moves.begun(), moves.inProgress(), moves.ended(), false),
-                topology.removed());
+        return next.preview();
     }
 
     CompletionStage<ChangeResponse> pauseBalancing(PauseBalancingRequest request, Call call) {

@@ -4,10 +4,8 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
 import io.aitta.api.TopologySource;
-import io.aitta.common.ApiEnums;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.TableOptions.Consistency;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
@@ -28,9 +26,7 @@ import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import java.util.List;
-import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -60,7 +56,7 @@ record TableService(AdminCommandSender commands, TopologySource messages, LimitS
                 request.getName(),
                 request.hasPartitions() ? OptionalInt.of(request.getPartitions()) : OptionalInt.empty(),
                 request.hasReplicas() ? OptionalInt.of(request.getReplicas()) : OptionalInt.empty(),
-                options(request.getOptions()));
+                request.getOptions());
         return commands.send(command, call).thenApply(done -> {
             var response = CreateTableResponse.newBuilder()
                     .setEpoch(done.epoch())
@@ -80,33 +76,12 @@ record TableService(AdminCommandSender commands, TopologySource messages, LimitS
                             + " max_value_bytes");
         }
         check(options);
-        var command = new AdminCommand.AlterTable(
-                request.getName(),
-                options.hasDefaultTimeToLiveMillis()
-                        ? OptionalLong.of(options.getDefaultTimeToLiveMillis())
-                        : OptionalLong.empty(),
-                options.hasDefaultReadConsistency()
-                        ? Optional.of(consistency(options.getDefaultReadConsistency()))
-                        : Optional.empty(),
-                options.hasMaxValueBytes() ? OptionalInt.of(options.getMaxValueBytes()) : OptionalInt.empty());
+        var command = new AdminCommand.AlterTable(request.getName(), options);
         return commands.send(command, call).thenApply(done -> {
             var response = AlterTableResponse.newBuilder().setEpoch(done.epoch());
             AdminValidator.tableIfKnown(messages.current(), request.getName()).ifPresent(response::setTable);
             return response.build();
         });
-    }
-
-    private static io.aitta.orchestrator.topology.TableOptions options(TableOptions options) {
-        return new io.aitta.orchestrator.topology.TableOptions(
-                options.getDefaultTimeToLiveMillis(),
-                consistency(options.getDefaultReadConsistency()),
-                options.getMaxValueBytes());
-    }
-
-    private static Consistency consistency(ReadConsistency consistency) {
-        return consistency == ReadConsistency.READ_CONSISTENCY_UNSPECIFIED
-                ? Consistency.STRONG
-                : Consistency.valueOf(ApiEnums.shortName(consistency));
     }
 
     private void check(TableOptions options) {

@@ -12,7 +12,7 @@ import java.util.function.Function;
 
 /**
  * Computes the difference between two topologies, as a message with only what has changed. With it, a client that has
- * the older topology can build the newer one. Parts that are the same object in both cost one comparison.
+ * the older topology can build the newer one.
  */
 public final class TopologyDiff {
     private TopologyDiff() {}
@@ -73,9 +73,7 @@ public final class TopologyDiff {
     }
 
     private static int compare(Partition first, Partition other) {
-        if (first == other) {
-            return 0;
-        }
+
         int byTable = first.getTable().compareTo(other.getTable());
         return byTable != 0 ? byTable : Integer.compareUnsigned(first.getPartition(), other.getPartition());
     }

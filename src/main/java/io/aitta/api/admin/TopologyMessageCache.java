@@ -4,11 +4,11 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.node.health.ClusterHealth;
 import io.aitta.orchestrator.singleton.TopologyView;
-import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -26,8 +26,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
     private final Set<String> forgottenAddresses;
     private final List<AutoCloseable> subscriptions = new ArrayList<>();
     private final CopyOnWriteArrayList<Consumer<io.aitta.proto.v1.Topology>> listeners = new CopyOnWriteArrayList<>();
-    // Guarded by this.
-    private final TopologyEncoder encoder = new TopologyEncoder();
+
     private volatile io.aitta.proto.v1.Topology current = io.aitta.proto.v1.Topology.getDefaultInstance();
 
     /** For a node that was never relocated. */
@@ -60,17 +59,23 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
             return;
         }
         var orchestrator = health.oldest().map(node -> node.value()).orElse("");
-        var renewed = encoder.encode(
-                topology, this::state, node -> withFault(withoutOldEndpoints(node)), joining(topology), orchestrator);
+        var message = PublicTopology.of(topology).setOrchestratorNode(orchestrator);
+        var nodes = new ArrayList<>(joining(topology));
+        for (Node node : message.getNodesList()) {
+            nodes.add(withFault(
+                    withoutOldEndpoints(node.toBuilder().setState(state(node)).build())));
+        }
+        nodes.sort(Comparator.comparing(Node::getId));
+        var renewed = message.clearNodes().addAllNodes(nodes).build();
         if (!renewed.equals(current)) {
             current = renewed;
             listeners.forEach(listener -> listener.accept(renewed));
         }
     }
 
-    private NodeState state(NodeInfo node) {
-        return switch (health.of(node.id())) {
-            case UP -> node.overrides().draining() ? NodeState.NODE_STATE_DRAINING : NodeState.NODE_STATE_UP;
+    private NodeState state(Node node) {
+        return switch (health.of(new NodeId(node.getId()))) {
+            case UP -> node.getDraining() ? NodeState.NODE_STATE_DRAINING : NodeState.NODE_STATE_UP;
             case UNREACHABLE -> NodeState.NODE_STATE_UNREACHABLE;
             case DOWN -> NodeState.NODE_STATE_DOWN;
         };
@@ -107,7 +112,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
             return List.of();
         }
         var removed = new HashSet<>();
-        topology.removed().forEach(node -> removed.add(node.id()));
+        topology.removed().forEach(node -> removed.add(new NodeId(node.getNode())));
         var joining = new LinkedHashMap<String, Node>();
         for (var member : health.members()) {
             boolean isNew = topology.node(member.node()).isEmpty() && !removed.contains(member.node());

@@ -7,7 +7,6 @@ import io.aitta.orchestrator.topology.Topology;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
-import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.TopologyHistory;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +34,8 @@ record TopologyService(
             return CompletableFuture.completedFuture(now);
         }
         AdminValidator.pastEpoch(now, "epoch", request.getEpoch());
-        return at(request.getEpoch()).thenApply(topology -> encode(new TopologyEncoder(), topology));
+        return at(request.getEpoch())
+                .thenApply(topology -> PublicTopology.of(topology).build());
     }
 
     CompletionStage<DiffTopologyResponse> diffTopology(DiffTopologyRequest request) {
@@ -68,14 +68,10 @@ record TopologyService(
     }
 
     private static DiffTopologyResponse between(Topology from, Topology to) {
-        // One encoder for both, so that equal parts are the same objects and need not be compared.
-        var encoder = new TopologyEncoder();
-        return DiffTopologyResponse.newBuilder()
-                .setChanges(TopologyDiff.between(encode(encoder, from), encode(encoder, to)))
-                .build();
-    }
 
-    private static io.aitta.proto.v1.Topology encode(TopologyEncoder encoder, Topology topology) {
-        return encoder.encode(topology, node -> NodeState.NODE_STATE_UNSPECIFIED, List.of(), "");
+        return DiffTopologyResponse.newBuilder()
+                .setChanges(TopologyDiff.between(
+                        PublicTopology.of(from).build(), PublicTopology.of(to).build()))
+                .build();
     }
 }

@@ -1,6 +1,7 @@
 package io.aitta.orchestrator.balancer;
 
-import io.aitta.orchestrator.topology.Move.Cause;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+
 import io.aitta.orchestrator.topology.PlannedMove;
 import java.util.List;
 import java.util.Optional;
@@ -94,7 +95,7 @@ final class ClusterBalancer {
         held[bestTo]++;
         beyond[bestFrom]--;
         beyond[bestTo]++;
-        var move = PlannedMove.replace(holding.id(), nodes.id(bestFrom), nodes.id(bestTo), Cause.BALANCE);
+        var move = PlannedMove.replace(holding.id(), nodes.id(bestFrom), nodes.id(bestTo), MOVE_CAUSE_BALANCE);
         nodes.reserveSpace(move);
         return Optional.of(move);
     }

@@ -1,7 +1,8 @@
 package io.aitta.orchestrator.balancer;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.topology.Move.Cause;
 import io.aitta.orchestrator.topology.PlannedMove;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -63,7 +64,7 @@ final class LearnerBalancer {
                     : repair.nodeForLearner(holding, List.of(), nodes.zoneOf(from));
             if (to.filter(node -> load.isEvenerAt(node, from)).isPresent()) {
                 taken.add(holding.id());
-                return Optional.of(repair.replaceLearner(holding, from, to.get(), Cause.BALANCE));
+                return Optional.of(repair.replaceLearner(holding, from, to.get(), MOVE_CAUSE_BALANCE));
             }
         }
         return Optional.empty();

@@ -47,7 +47,7 @@ final class PlanNodes {
             positions.put(info.id(), node);
             zoneOf[node] = zones.get(info.zone());
             weights[node] = info.weight();
-            lost[node] = info.overrides().lost() || conditions.lost().contains(info.id());
+            lost[node] = info.lost() || conditions.lost().contains(info.id());
             up[node] = conditions.up().contains(info.id());
         }
     }
@@ -88,11 +88,11 @@ final class PlanNodes {
 
     /** Whether an administrator has declared the node lost. Its replicas then count as lost. */
     boolean isGoneForGood(int node) {
-        return infos.get(node).overrides().lost();
+        return infos.get(node).lost();
     }
 
     boolean isDraining(int node) {
-        return infos.get(node).overrides().draining();
+        return infos.get(node).draining();
     }
 
     /** Whether the node should carry replicas, even if it is down for a while. */
@@ -127,7 +127,7 @@ final class PlanNodes {
 
     /** The node that takes over the replicas of a draining node; -1: the planner chooses. */
     int replacementOf(int node) {
-        return infos.get(node).overrides().replacedBy().map(positions::get).orElse(-1);
+        return infos.get(node).replacedBy().map(positions::get).orElse(-1);
     }
 
     int carried(int node) {

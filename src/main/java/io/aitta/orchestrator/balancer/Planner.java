@@ -6,6 +6,7 @@ import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.MoveCause;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -102,7 +103,7 @@ public final class Planner {
         var budget = new DiskBudget(conditions.capacity(), topology);
         moves.forEach(budget::reserve);
         Set<PartitionId> moving = moves.stream().map(PlannedMove::partition).collect(Collectors.toSet());
-        var shortages = new LinkedHashMap<Map.Entry<Move.Cause, NodeId>, SpaceShortage>();
+        var shortages = new LinkedHashMap<Map.Entry<MoveCause, NodeId>, SpaceShortage>();
         for (PlannedMove wanted : plan(topology, new Conditions(conditions.up(), conditions.lost()))
                 .moves()) {
             if (!moving.contains(wanted.partition()) && !budget.fits(wanted)) {

@@ -1,9 +1,14 @@
 package io.aitta.orchestrator.balancer;
 
-import io.aitta.orchestrator.topology.Move.Cause;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo.Role;
 import io.aitta.orchestrator.topology.TableInfo;
+import io.aitta.proto.v1.MoveCause;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -56,13 +61,13 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             }
             boolean needless = holding.voters().size() > holding.wanted();
             Optional<PlannedMove> replaced =
-                    needless ? Optional.empty() : replaced(holding, target, voter, Cause.REPAIR);
+                    needless ? Optional.empty() : replaced(holding, target, voter, MOVE_CAUSE_REPAIR);
             if (replaced.isPresent()) {
                 return replaced;
             }
             // If the node may come back, it keeps its replica.
             if ((needless || nodes.isGoneForGood(voter)) && holding.canSpare(voter)) {
-                return Optional.of(remove(holding, voter, Cause.REPAIR));
+                return Optional.of(remove(holding, voter, MOVE_CAUSE_REPAIR));
             }
         }
         return Optional.empty();
@@ -74,8 +79,8 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         }
         int to = nodeForVoter(holding, target, -1);
         return to >= 0
-                ? Optional.of(PlannedMove.add(holding.id(), nodes.id(to), Role.VOTER, Cause.FILL))
-                : evictLearner(holding, Cause.FILL);
+                ? Optional.of(PlannedMove.add(holding.id(), nodes.id(to), Role.VOTER, MOVE_CAUSE_FILL))
+                : evictLearner(holding, MOVE_CAUSE_FILL);
     }
 
     private int votersToReach(ProjectedPartition holding) {
@@ -97,7 +102,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             if (!nodes.isDraining(voter) || nodes.isLost(voter)) {
                 continue;
             }
-            Optional<PlannedMove> replaced = replaced(holding, target, voter, Cause.DRAIN);
+            Optional<PlannedMove> replaced = replaced(holding, target, voter, MOVE_CAUSE_DRAIN);
             if (replaced.isPresent()) {
                 return replaced;
             }
@@ -107,14 +112,15 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 return holding.voters().stream()
                         .filter(nodes::isLost)
                         .findFirst()
-                        .map(lost -> remove(holding, lost, Cause.REPAIR))
-                        .or(() -> Optional.of(remove(holding, voter, Cause.DRAIN)));
+                        .map(lost -> remove(holding, lost, MOVE_CAUSE_REPAIR))
+                        .or(() -> Optional.of(remove(holding, voter, MOVE_CAUSE_DRAIN)));
             }
         }
         return Optional.empty();
     }
 
-    private Optional<PlannedMove> replaced(ProjectedPartition holding, List<Integer> target, int from, Cause cause) {
+    private Optional<PlannedMove> replaced(
+            ProjectedPartition holding, List<Integer> target, int from, MoveCause cause) {
         int to = nodeForVoter(holding, target, from);
         return to >= 0
                 ? Optional.of(PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), cause))
@@ -140,7 +146,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         return nodes.mayGet(node) && !holding.isHeldBy(node) && nodes.hasSpaceFor(holding, node);
     }
 
-    private Optional<PlannedMove> evictLearner(ProjectedPartition holding, Cause cause) {
+    private Optional<PlannedMove> evictLearner(ProjectedPartition holding, MoveCause cause) {
         return holding.learners().stream()
                 .filter(node -> nodes.mayGet(node) && !nodes.isDiskFull(node))
                 .findFirst()
@@ -166,7 +172,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         return holding.voters().stream()
                 .filter(holding::canSpare)
                 .min(byUse)
-                .map(voter -> remove(holding, voter, Cause.EXCESS));
+                .map(voter -> remove(holding, voter, MOVE_CAUSE_EXCESS));
     }
 
     /**
@@ -191,10 +197,10 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             boolean needless = isNeedless(holding, learner);
             Optional<Integer> to = needless ? Optional.empty() : nodeForLearner(holding, target, nodes.zoneOf(learner));
             if (to.isPresent()) {
-                return Optional.of(replaceLearner(holding, learner, to.get(), Cause.REPAIR));
+                return Optional.of(replaceLearner(holding, learner, to.get(), MOVE_CAUSE_REPAIR));
             }
             if (needless || nodes.isGoneForGood(learner)) {
-                return Optional.of(remove(holding, learner, Cause.REPAIR));
+                return Optional.of(remove(holding, learner, MOVE_CAUSE_REPAIR));
             }
         }
         return Optional.empty();
@@ -208,14 +214,14 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .filter(wanted -> learnersIn(holding, nodes.zone(wanted.getKey())) < wanted.getValue())
                 .flatMap(wanted -> nodeForLearner(holding, target, nodes.zone(wanted.getKey())).stream())
                 .findFirst()
-                .map(to -> PlannedMove.add(holding.id(), nodes.id(to), Role.LEARNER, Cause.FILL));
+                .map(to -> PlannedMove.add(holding.id(), nodes.id(to), Role.LEARNER, MOVE_CAUSE_FILL));
     }
 
     private Optional<PlannedMove> drainLearners(ProjectedPartition holding, List<Integer> target) {
         return holding.learners().stream()
                 .filter(learner -> nodes.isDraining(learner) && !isNeedless(holding, learner))
                 .flatMap(learner -> nodeForLearner(holding, target, nodes.zoneOf(learner)).stream()
-                        .map(to -> replaceLearner(holding, learner, to, Cause.DRAIN)))
+                        .map(to -> replaceLearner(holding, learner, to, MOVE_CAUSE_DRAIN)))
                 .findFirst();
     }
 
@@ -225,7 +231,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .min(Comparator.<Integer, Boolean>comparing(node -> !nodes.isDraining(node))
                         .thenComparing(node -> nodes.weight(node) > 0)
                         .thenComparing((one, other) -> load.compareFilled(other, one, 0)))
-                .map(learner -> remove(holding, learner, Cause.EXCESS));
+                .map(learner -> remove(holding, learner, MOVE_CAUSE_EXCESS));
     }
 
     /** The best node in a zone for a learner. Nodes on which the balance wants a voter are left out. */
@@ -234,7 +240,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         return best < 0 ? Optional.empty() : Optional.of(best);
     }
 
-    PlannedMove replaceLearner(ProjectedPartition holding, int from, int to, Cause cause) {
+    PlannedMove replaceLearner(ProjectedPartition holding, int from, int to, MoveCause cause) {
         return new PlannedMove(
                 holding.id(), Optional.of(nodes.id(to)), Optional.of(nodes.id(from)), Role.LEARNER, cause);
     }
@@ -257,7 +263,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .count();
     }
 
-    private PlannedMove remove(ProjectedPartition holding, int from, Cause cause) {
+    private PlannedMove remove(ProjectedPartition holding, int from, MoveCause cause) {
         return PlannedMove.remove(holding.id(), nodes.id(from), cause);
     }
 }

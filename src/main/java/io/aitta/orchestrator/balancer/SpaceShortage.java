@@ -1,7 +1,8 @@
 package io.aitta.orchestrator.balancer;
 
+import io.aitta.common.ApiEnums;
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.topology.Move;
+import io.aitta.proto.v1.MoveCause;
 import java.util.Locale;
 
 /**
@@ -10,7 +11,7 @@ import java.util.Locale;
  * @param node the node that would get the replicas if it had the space
  * @param bytes their total size
  */
-public record SpaceShortage(Move.Cause cause, NodeId node, int replicas, long bytes) {
+public record SpaceShortage(MoveCause cause, NodeId node, int replicas, long bytes) {
     SpaceShortage plus(SpaceShortage other) {
         return new SpaceShortage(cause, node, replicas + other.replicas, bytes + other.bytes);
     }
@@ -24,6 +25,6 @@ public record SpaceShortage(Move.Cause cause, NodeId node, int replicas, long by
                 replicas,
                 replicas == 1 ? "replica" : "replicas",
                 bytes >> 20,
-                cause.name().toLowerCase(Locale.ROOT));
+                ApiEnums.shortName(cause).toLowerCase(Locale.ROOT));
     }
 }

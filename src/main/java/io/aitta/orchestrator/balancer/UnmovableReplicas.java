@@ -23,7 +23,7 @@ public record UnmovableReplicas(String table, Optional<String> zone, int replica
      */
     public static List<UnmovableReplicas> on(Topology topology, NodeId node, Set<NodeId> up) {
         boolean isDraining = topology.node(node)
-                .filter(info -> info.overrides().draining() && !info.overrides().lost())
+                .filter(info -> info.draining() && !info.lost())
                 .isPresent();
         return isDraining ? new DrainFeasibility(topology, up).on(node) : List.of();
     }

@@ -1,7 +1,10 @@
 package io.aitta.orchestrator.balancer;
 
-import io.aitta.orchestrator.topology.Move.Cause;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_ZONE;
+
 import io.aitta.orchestrator.topology.PlannedMove;
+import io.aitta.proto.v1.MoveCause;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -89,7 +92,7 @@ final class VoterBalancer {
     }
 
     private PlannedMove move(ProjectedPartition holding, int partition, int from, int to) {
-        Cause cause = shares.hasZonesRight(partition) ? Cause.BALANCE : Cause.ZONE;
+        MoveCause cause = shares.hasZonesRight(partition) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
         return holding.learners().contains(to)
                 ? PlannedMove.remove(holding.id(), nodes.id(to), cause)
                 : PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), cause);

@@ -1,6 +1,5 @@
 package io.aitta.orchestrator.membership;
 
-import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.balancer.Placement;
 import io.aitta.orchestrator.topology.NodeInfo;
@@ -76,9 +75,8 @@ public final class Bootstrap {
 
     /** The seeds that are not among {@code nodes}. */
     public static List<String> missing(Collection<String> seeds, Collection<NodeInfo> nodes) {
-        var there = nodes.stream()
-                .map(node -> HostPort.of(node.host(), node.clusterPort()))
-                .toList();
+        var there =
+                nodes.stream().map(node -> node.message().getClusterEndpoint()).toList();
         return seeds.stream().filter(seed -> !there.contains(seed)).toList();
     }
 

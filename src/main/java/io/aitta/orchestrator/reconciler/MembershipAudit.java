@@ -1,9 +1,10 @@
 package io.aitta.orchestrator.reconciler;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
@@ -126,7 +127,7 @@ final class MembershipAudit {
         Optional<ReplicaInfo> absent = partition.replicas().stream()
                 .filter(replica -> !members.contains(replica.node()))
                 .findFirst();
-        absent.ifPresent(replica -> missing.add(PlannedMove.remove(partition.id(), replica.node(), Move.Cause.REPAIR)));
+        absent.ifPresent(replica -> missing.add(PlannedMove.remove(partition.id(), replica.node(), MOVE_CAUSE_REPAIR)));
         List<NodeId> voting =
                 partition.learners().stream().filter(members::isVoter).toList();
         voting.forEach(node -> promoted.add(new Preference(partition.id(), node)));

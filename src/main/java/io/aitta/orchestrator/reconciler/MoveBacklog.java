@@ -1,13 +1,14 @@
 package io.aitta.orchestrator.reconciler;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.DiskBudget;
 import io.aitta.orchestrator.balancer.Planner;
 import io.aitta.orchestrator.balancer.SpaceShortage;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.Move.Cause;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
@@ -122,8 +123,8 @@ final class MoveBacklog {
 
     private static long lastCancelled(Moves moves) {
         return moves.ended().stream()
-                .filter(ended -> ended.outcome() != FinishedMove.Outcome.DONE)
-                .mapToLong(ended -> ended.move().id())
+                .filter(ended -> ended.outcome() != Move.Outcome.DONE)
+                .mapToLong(ended -> ended.id())
                 .max()
                 .orElse(0);
     }
@@ -188,14 +189,14 @@ final class MoveBacklog {
                 count(load, move.from().filter(times::isUp).stream().toList());
             }
         }
-        boolean doRepairsWait = waiting.stream().anyMatch(move -> move.cause() == Cause.REPAIR);
+        boolean doRepairsWait = waiting.stream().anyMatch(move -> move.cause() == MOVE_CAUSE_REPAIR);
         var begun = new ArrayList<PlannedMove>();
         for (PlannedMove planned : waiting) {
             var nodes = new ArrayList<>(planned.to().stream().toList());
             planned.from().filter(times::isUp).ifPresent(nodes::add);
             boolean hasCapacity = active + begun.size() < settings.maxMoves()
                     && nodes.stream().allMatch(node -> load.getOrDefault(node, 0) < settings.maxMovesPerNode());
-            boolean mustWait = doRepairsWait && planned.cause() == Cause.BALANCE;
+            boolean mustWait = doRepairsWait && planned.cause() == MOVE_CAUSE_BALANCE;
             if (hasCapacity && !mustWait && canBegin(planned, topology, times) && budget.fits(planned)) {
                 begun.add(planned);
                 budget.reserve(planned);

@@ -1,9 +1,12 @@
 package io.aitta.orchestrator.reconciler;
 
+import io.aitta.orchestrator.topology.NodeInfo;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
+import io.aitta.orchestrator.topology.Move.Outcome;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.ReplicaInfo;
@@ -120,7 +123,7 @@ final class MoveDriver {
         NodeUptimes times = now.times();
         if (move.to().isPresent()) {
             NodeId to = move.to().get();
-            if (now.topology().node(to).filter(node -> node.overrides().lost()).isPresent()) {
+            if (now.topology().node(to).filter(NodeInfo::lost).isPresent()) {
                 return "node " + to + " was declared lost";
             }
             if (now.capacity().isFull(to)) {
@@ -130,7 +133,7 @@ final class MoveDriver {
             return times.awayFor(to) > settings.targetTimeoutNanos() ? isAway(to) : "";
         }
         // The removal of a surplus replica must not delay the repair of lost ones.
-        boolean isManual = move.cause() == Move.Cause.MANUAL;
+        boolean isManual = move.cause() == MOVE_CAUSE_MANUAL;
         boolean isThere = move.from()
                 .filter(from -> times.isUp(from) && partition.voters().contains(from))
                 .isPresent();

@@ -1,8 +1,10 @@
 package io.aitta.orchestrator.reconciler;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
+import io.aitta.orchestrator.topology.Move.Outcome;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -138,7 +140,7 @@ public final class MoveSteps {
         if (move.to().isPresent()) {
             return report.isWorking(move.to().get());
         }
-        return move.cause() == Move.Cause.MANUAL
+        return move.cause() == MOVE_CAUSE_MANUAL
                 || report.membership().isLearner(move.from().orElseThrow())
                 || report.membership().without(move.from().orElseThrow()).voters().stream()
                         .allMatch(report::isWorking)

@@ -44,7 +44,7 @@ final class NodeUptimes {
                 healthySince.remove(id);
                 awaySince.putIfAbsent(id, now);
             }
-            if (node.overrides().lost() || awayFor(id) >= lostAfterNanos) {
+            if (node.lost() || awayFor(id) >= lostAfterNanos) {
                 gone.add(id);
             }
         }
@@ -59,7 +59,7 @@ final class NodeUptimes {
     /** Whether a node takes replicas and has none. It may have been lost before this orchestrator started. */
     private static boolean isEmptied(NodeInfo node, Topology topology) {
         return node.weight() > 0
-                && !node.overrides().draining()
+                && !node.draining()
                 && topology.partitionsOn(node.id()).isEmpty();
     }
 

@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.reconciler;
 
+import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -153,6 +154,6 @@ final class PrimaryTransfers {
     }
 
     private static boolean isLeaving(Topology topology, NodeId node) {
-        return topology.node(node).filter(info -> info.overrides().draining()).isPresent();
+        return topology.node(node).filter(NodeInfo::draining).isPresent();
     }
 }

@@ -246,8 +246,7 @@ public final class Reconciler {
     /** Commands that remove the nodes that were declared lost and no longer hold replicas. */
     private List<TopologyCommand> removals(Topology topology, Set<NodeId> up) {
         return topology.nodes().stream()
-                .filter(node -> node.overrides().lost()
-                        && topology.partitionsOn(node.id()).isEmpty())
+                .filter(node -> node.lost() && topology.partitionsOn(node.id()).isEmpty())
                 .<TopologyCommand>map(
                         node -> new ByAdmin(new AdminCommand.RemoveNode(node.id(), !up.contains(node.id())), up))
                 .toList();

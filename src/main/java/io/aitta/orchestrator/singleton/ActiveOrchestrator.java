@@ -11,6 +11,7 @@ import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyCodec;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.rules.Decision;

@@ -7,6 +7,7 @@ import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.membership.KnownCluster.MetaMember;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyCodec;
 import io.aitta.proto.record.v1.ClusterRecord;
 import io.aitta.proto.record.v1.MetaMemberRecord;
 import java.io.IOException;

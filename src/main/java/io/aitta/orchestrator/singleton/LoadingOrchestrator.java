@@ -10,11 +10,11 @@ import io.aitta.orchestrator.singleton.Orchestrator.SharedState;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.proto.v1.TableOptions;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -145,7 +145,7 @@ final class LoadingOrchestrator extends Phase {
         }
         List<NodeInfo> nodes = shared.hellos.values().stream().map(Hello::node).toList();
         var firstTable = new AdminCommand.CreateTable(
-                FIRST_TABLE, OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
+                FIRST_TABLE, OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance());
         var command = new TopologyCommand.BootstrapCluster(
                 cluster.clusterId(),
                 nodes,

@@ -7,6 +7,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyCodec;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.GetReply;

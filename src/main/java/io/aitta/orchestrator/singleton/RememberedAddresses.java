@@ -63,6 +63,6 @@ public record RememberedAddresses(Set<String> contacts, Set<String> forgotten) {
     }
 
     private static String of(NodeInfo node) {
-        return HostPort.of(node.host(), node.clusterPort());
+        return node.message().getClusterEndpoint();
     }
 }

@@ -2,6 +2,7 @@ package io.aitta.orchestrator.singleton;
 
 import io.aitta.node.config.CborMessage;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyCodec;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

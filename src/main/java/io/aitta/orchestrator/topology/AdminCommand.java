@@ -1,6 +1,7 @@
 package io.aitta.orchestrator.topology;
 
 import io.aitta.common.NodeId;
+import io.aitta.proto.v1.TableOptions;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -16,13 +17,8 @@ public sealed interface AdminCommand {
     record CreateTable(String name, OptionalInt partitions, OptionalInt replicas, TableOptions options)
             implements AdminCommand {}
 
-    /** Changes options of a table. Options that are empty stay as they are. */
-    record AlterTable(
-            String name,
-            OptionalLong defaultTimeToLiveMillis,
-            Optional<TableOptions.Consistency> defaultConsistency,
-            OptionalInt maxValueBytes)
-            implements AdminCommand {}
+    /** Changes options of a table. Options that are absent stay as they are. */
+    record AlterTable(String name, TableOptions options) implements AdminCommand {}
 
     /** Removes the table from the topology. Its data is removed a little later. */
     record DropTable(String name) implements AdminCommand {}

@@ -1,80 +1,129 @@
 package io.aitta.orchestrator.topology;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
+import io.aitta.common.ApiEnums;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.MoveRecord;
+import io.aitta.proto.v1.Migration;
+import io.aitta.proto.v1.MigrationPhase;
+import io.aitta.proto.v1.MoveCause;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * A change of one partition's replicas that is in progress: it adds a replica, removes one, or replaces one by another.
+ * A change of one partition's replicas: it adds a replica, removes one, or replaces one by another.
  * A partition has at most one at a time. Its steps are not stored, because the next step follows from the group's
  * membership ({@code MoveSteps}). So any orchestrator can continue a move that another one has begun.
  *
  * <p>While the move is in progress, the partition's replicas include both {@code to} and {@code from}.
- *
- * @param id above 0 and unique in the cluster
- * @param to the node that gets a replica; present if {@code from} is empty
- * @param from the node that loses its replica
- * @param role the final role of the new replica; meaningless if {@code to} is empty
- * @param cancelling whether it is being cancelled: {@code to} is removed, and {@code from} stays
- * @param startedMillis wall-clock time of the orchestrator that began it, in milliseconds since 1970
- * @param replicasBefore {@link PartitionInfo#replicasWanted} before the admin command for this move changed it;
- *     restored if the move is cancelled or fails. Empty: there is nothing to restore
  */
-public record Move(
-        long id,
-        PartitionId partition,
-        Optional<NodeId> to,
-        Optional<NodeId> from,
-        ReplicaInfo.Role role,
-        Cause cause,
-        boolean cancelling,
-        long startedMillis,
-        OptionalInt replicasBefore) {
-    /** The cause of a move. The most urgent one is first. */
-    public enum Cause {
-        /** A replica was lost with its node. */
-        REPAIR,
-        /** An administrator has requested this move. */
-        MANUAL,
-        /** The partition has too few replicas. */
-        FILL,
-        /** The replica's node is being drained. */
-        DRAIN,
-        /** The partition has too many replicas. */
-        EXCESS,
-        /** Two replicas are in the same zone, or a learner is in the wrong one. */
-        ZONE,
-        /** Nodes carry more or less than their share. */
-        BALANCE
+public final class Move extends RecordView<MoveRecord> {
+    /** The last phases of a move. Their names are those of {@link MigrationPhase}. */
+    public enum Outcome {
+        DONE,
+        /** The move was cancelled by an admin command. */
+        CANCELLED,
+        /** The move was cancelled because it could not be finished. */
+        FAILED
     }
 
-    public Move {
-        if (id <= 0 || to.isEmpty() && from.isEmpty() || to.equals(from)) {
-            throw new IllegalArgumentException("move " + id + " of " + partition + " from " + from + " to " + to);
+    private final Optional<NodeId> to;
+    private final Optional<NodeId> from;
+
+    Move(MoveRecord record) {
+        super(record);
+        to = nodeOrNone(message().getTo());
+        from = nodeOrNone(message().getFrom());
+        if (id() <= 0 || to.equals(from)) {
+            throw new IllegalArgumentException("not a move: " + this);
         }
     }
 
-    /** A move that leaves the wanted number of replicas as it is. */
-    public Move(
-            long id,
-            PartitionId partition,
-            Optional<NodeId> to,
-            Optional<NodeId> from,
-            ReplicaInfo.Role role,
-            Cause cause,
-            boolean cancelling,
-            long startedMillis) {
-        this(id, partition, to, from, role, cause, cancelling, startedMillis, OptionalInt.empty());
+    /** @param id above 0 and unique in the cluster */
+    public static Move begun(long id, PlannedMove plan, long nowMillis) {
+        var record = MoveRecord.newBuilder().setTableEpoch(plan.partition().tableEpoch());
+        record.getMigrationBuilder()
+                .setId(id)
+                .setTable(plan.partition().table())
+                .setPartition(plan.partition().partition())
+                .setTo(plan.to().map(NodeId::value).orElse(""))
+                .setFrom(plan.from().map(NodeId::value).orElse(""))
+                .setLearner(plan.to().isPresent() && plan.role() == ReplicaInfo.Role.LEARNER)
+                .setCause(plan.cause())
+                .setStartedMillis(nowMillis);
+        return new Move(record.build());
     }
 
-    public Move cancelled() {
-        return new Move(id, partition, to, from, role, cause, true, startedMillis, replicasBefore);
+    public Migration message() {
+        return record.getMigration();
+    }
+
+    public long id() {
+        return message().getId();
+    }
+
+    public PartitionId partition() {
+        return new PartitionId(
+                message().getTable(), record.getTableEpoch(), message().getPartition());
+    }
+
+    /** The node that gets a replica; present if {@link #from} is empty. */
+    public Optional<NodeId> to() {
+        return to;
+    }
+
+    /** The node that loses its replica. */
+    public Optional<NodeId> from() {
+        return from;
+    }
+
+    /** The final role of the new replica; meaningless if there is none. */
+    public ReplicaInfo.Role role() {
+        return message().getLearner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
+    }
+
+    public MoveCause cause() {
+        return message().getCause();
+    }
+
+    /** Whether it is being cancelled: {@link #to} is removed, and {@link #from} stays. */
+    public boolean cancelling() {
+        return message().getPhase() == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK;
+    }
+
+    /** @throws IllegalArgumentException if the move is in progress */
+    public Outcome outcome() {
+        return Outcome.valueOf(ApiEnums.shortName(message().getPhase()));
+    }
+
+    /** The {@link PartitionInfo#replicasWanted} to restore if the move is cancelled or fails. */
+    public OptionalInt replicasBefore() {
+        return record.hasReplicasBefore() ? OptionalInt.of(record.getReplicasBefore()) : OptionalInt.empty();
     }
 
     public Move withReplicasBefore(OptionalInt before) {
-        return new Move(id, partition, to, from, role, cause, cancelling, startedMillis, before);
+        var next = record.toBuilder().clearReplicasBefore();
+        before.ifPresent(next::setReplicasBefore);
+        return new Move(next.build());
+    }
+
+    public Move cancelled() {
+        var next = record.toBuilder();
+        next.getMigrationBuilder().setPhase(MigrationPhase.MIGRATION_PHASE_ROLLING_BACK);
+        return new Move(next.build());
+    }
+
+    public Move finished(Outcome outcome, String why, long nowMillis) {
+        var next = record.toBuilder();
+        next.getMigrationBuilder()
+                .setPhase(ApiEnums.of(MigrationPhase.class, outcome.name()))
+                .setPercent(outcome == Outcome.DONE ? 100 : 0)
+                .setMessage(why)
+                .setEndedMillis(nowMillis);
+        return new Move(next.build());
     }
 
     /**
@@ -88,7 +137,7 @@ public record Move(
         }
         PartitionInfo after = before;
         if (to.isPresent()) {
-            after = after.withRole(new ReplicaInfo(to.get(), role));
+            after = after.withRole(new ReplicaInfo(to.get(), role()));
         }
         if (from.isPresent()) {
             after = after.without(from.get());
@@ -99,9 +148,9 @@ public record Move(
             after = after.withOrder(to.get(), Math.min(order.indexOf(from.get()), order.indexOf(to.get())));
         }
         boolean isOfLearner = to.isPresent()
-                ? role == ReplicaInfo.Role.LEARNER
+                ? role() == ReplicaInfo.Role.LEARNER
                 : from.filter(before.learners()::contains).isPresent();
-        if (isOfLearner && cause == Cause.MANUAL) {
+        if (isOfLearner && cause() == MOVE_CAUSE_MANUAL) {
             return after.withKeepsLearners(true);
         }
         // The partition follows the table's learner counts again, so the planner can replace the removed learner.

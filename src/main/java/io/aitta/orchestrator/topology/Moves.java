@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param ended the last finished moves, at most {@link #ENDED_KEPT}, the newest last
  * @param balancingPaused whether moves for balancing are paused; repairs and manual moves continue
  */
-public record Moves(long begun, List<Move> inProgress, List<FinishedMove> ended, boolean balancingPaused) {
+public record Moves(long begun, List<Move> inProgress, List<Move> ended, boolean balancingPaused) {
     public static final Moves NONE = new Moves(0, List.of(), List.of(), false);
     /** How many finished moves are remembered. */
     public static final int ENDED_KEPT = 100;
@@ -28,8 +28,8 @@ public record Moves(long begun, List<Move> inProgress, List<FinishedMove> ended,
         return inProgress.stream().filter(move -> move.id() == id).findFirst();
     }
 
-    public Optional<FinishedMove> ended(long id) {
-        return ended.stream().filter(finished -> finished.move().id() == id).findFirst();
+    public Optional<Move> ended(long id) {
+        return ended.stream().filter(finished -> finished.id() == id).findFirst();
     }
 
     /** The moves in progress. A partition has at most one. */

@@ -1,49 +1,30 @@
 package io.aitta.orchestrator.topology;
 
+import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
+import io.aitta.proto.record.v1.NodeRecord;
+import io.aitta.proto.v1.Node;
+import java.util.Optional;
+import java.util.function.Consumer;
 
-/**
- * A node of the cluster.
- *
- * @param incarnation unique id of its data directory, to detect another node with the same name
- * @param host name or address for its ports
- * @param grpcPort port for gRPC clients; 0 to 65,535, like the other ports
- * @param clusterPort port for other nodes
- * @param httpPort port for management
- * @param redisPort port for Redis clients; 0: none
- * @param ownZone the zone in the node's own settings; nodes that are likely to fail together share a zone
- * @param ownWeight in its own settings, 0 to {@link #MAX_WEIGHT}: its share of replicas relative to others; 0: none
- * @param registeredEpoch the epoch in which it was registered; {@link Epoch#ZERO} before that
- * @param overrides set by administrators; they take precedence over its own settings
- */
-public record NodeInfo(
-        NodeId id,
-        String incarnation,
-        String host,
-        int grpcPort,
-        int clusterPort,
-        int httpPort,
-        int redisPort,
-        String ownZone,
-        int ownWeight,
-        Epoch registeredEpoch,
-        NodeOverrides overrides) {
+/** A node of the cluster. */
+public final class NodeInfo extends RecordView<NodeRecord> {
     public static final int MAX_WEIGHT = 10_000;
 
-    public NodeInfo {
-        if (incarnation.isEmpty()) {
+    private final NodeId id;
+
+    public NodeInfo(NodeRecord record) {
+        super(record);
+        id = new NodeId(message().getId());
+        if (incarnation().isEmpty()) {
             throw new IllegalArgumentException("node " + id + " has no incarnation");
         }
-        if (ownWeight < 0 || ownWeight > MAX_WEIGHT) {
-            throw new IllegalArgumentException("weight " + ownWeight + " of node " + id + " is not 0 to " + MAX_WEIGHT);
+        if (weight() < 0 || weight() > MAX_WEIGHT) {
+            throw new IllegalArgumentException("weight " + weight() + " of node " + id + " is not 0 to " + MAX_WEIGHT);
         }
-        checkPort(id, grpcPort);
-        checkPort(id, clusterPort);
-        checkPort(id, httpPort);
-        checkPort(id, redisPort);
     }
 
-    /** Creates a node as it describes itself before it is registered. The result has no Redis port. */
+    /** A node as it describes itself, without a Redis port. */
     public static NodeInfo unregistered(
             NodeId id,
             String incarnation,
@@ -53,50 +34,94 @@ public record NodeInfo(
             int httpPort,
             String zone,
             int weight) {
-        return new NodeInfo(
-                id,
-                incarnation,
-                host,
-                grpcPort,
-                clusterPort,
-                httpPort,
-                0,
-                zone,
-                weight,
-                Epoch.ZERO,
-                NodeOverrides.NONE);
+        var node = Node.newBuilder()
+                .setId(id.value())
+                .setGrpcEndpoint(HostPort.of(host, grpcPort))
+                .setClusterEndpoint(HostPort.of(host, clusterPort))
+                .setHttpEndpoint(HostPort.of(host, httpPort))
+                .setZone(zone)
+                .setWeight(weight);
+        return new NodeInfo(NodeRecord.newBuilder()
+                .setNode(node)
+                .setIncarnation(incarnation)
+                .build());
     }
 
-    /** The effective zone: the override, otherwise the node's own. */
+    public Node message() {
+        return record.getNode();
+    }
+
+    public NodeId id() {
+        return id;
+    }
+
+    public String incarnation() {
+        return record.getIncarnation();
+    }
+
+    /** Nodes that are likely to fail together share a zone. */
     public String zone() {
-        return overrides.zone().orElse(ownZone);
+        return message().getZone();
     }
 
-    /** The effective weight: the override, otherwise the node's own. */
+    /** Its share of replicas relative to others; 0: none. */
     public int weight() {
-        return overrides.weight().orElse(ownWeight);
+        return message().getWeight();
     }
 
-    public NodeInfo withRegisteredEpoch(Epoch epoch) {
-        return with(redisPort, epoch, overrides);
+    /** Whether its replicas are moved elsewhere, and it gets no new ones. */
+    public boolean draining() {
+        return message().getDraining();
     }
 
-    public NodeInfo withRedisPort(int port) {
-        return with(port, registeredEpoch, overrides);
+    /** Whether it is lost for good: its replicas count as lost, and it is removed when all are replaced. */
+    public boolean lost() {
+        return message().getLost();
     }
 
-    public NodeInfo withOverrides(NodeOverrides given) {
-        return with(redisPort, registeredEpoch, given);
+    /** The node that should get its replicas, as far as the placement rules allow; only while draining. */
+    public Optional<NodeId> replacedBy() {
+        return nodeOrNone(message().getReplacedBy());
     }
 
-    private NodeInfo with(int redis, Epoch epoch, NodeOverrides given) {
-        return new NodeInfo(
-                id, incarnation, host, grpcPort, clusterPort, httpPort, redis, ownZone, ownWeight, epoch, given);
+    public NodeInfo withRedisEndpoint(String endpoint) {
+        return with(next -> next.getNodeBuilder().setRedisEndpoint(endpoint));
     }
 
-    private static void checkPort(NodeId id, int port) {
-        if (port < 0 || port > 65_535) {
-            throw new IllegalArgumentException("port " + port + " of node " + id + " is not 0 to 65535");
-        }
+    /** Overrides the node's own weight. */
+    public NodeInfo withWeight(int weight) {
+        return with(next -> next.setWeightOverridden(true).getNodeBuilder().setWeight(weight));
+    }
+
+    /** Overrides the node's own zone. */
+    public NodeInfo withZone(String zone) {
+        return with(next -> next.setZoneOverridden(true).getNodeBuilder().setZone(zone));
+    }
+
+    public NodeInfo drained(Optional<NodeId> replacedBy) {
+        String replacement = replacedBy.map(NodeId::value).orElse("");
+        return with(next -> next.getNodeBuilder().setDraining(true).setReplacedBy(replacement));
+    }
+
+    public NodeInfo undrained() {
+        return with(next -> next.getNodeBuilder().clearDraining().clearLost().clearReplacedBy());
+    }
+
+    public NodeInfo declaredLost() {
+        return with(next -> next.getNodeBuilder().setDraining(true).setLost(true));
+    }
+
+    /** With what administrators have set for {@code known}, which outlives a node's own settings. */
+    public NodeInfo withOverridesOf(NodeInfo known) {
+        NodeInfo node = known.record.getWeightOverridden() ? withWeight(known.weight()) : this;
+        node = known.record.getZoneOverridden() ? node.withZone(known.zone()) : node;
+        node = known.draining() ? node.drained(known.replacedBy()) : node;
+        return known.lost() ? node.declaredLost() : node;
+    }
+
+    private NodeInfo with(Consumer<NodeRecord.Builder> change) {
+        var next = record.toBuilder();
+        change.accept(next);
+        return new NodeInfo(next.build());
     }
 }

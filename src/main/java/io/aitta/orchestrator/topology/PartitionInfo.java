@@ -2,6 +2,9 @@ package io.aitta.orchestrator.topology;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.PartitionRecord;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -9,35 +12,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/**
- * A partition with its replicas.
- *
- * @param replicas in order of election preference: the first is the preferred primary; at least one, no node twice
- * @param initialVoters the first voters, in their order. Empty once one of them was removed: its node might come back
- *     without its data, and must not bootstrap the group again
- * @param primary the last reported primary, one of the replicas; it may have changed since
- * @param term the newest term with a reported primary, even if that primary was removed. A replica that comes back
- *     without its data ignores primaries of earlier terms. 0: none was reported
- * @param replicasWanted number of voters, if an administrator has added or removed one; 0: as many as the table wants
- * @param recovering whether it is in forced recovery, and its survivors do not know yet that they are the whole group
- * @param keepsLearners whether an administrator has chosen its learners. It then keeps them, whatever numbers its table
- *     wants
- */
-public record PartitionInfo(
-        PartitionId id,
-        List<ReplicaInfo> replicas,
-        List<NodeId> initialVoters,
-        Optional<Primary> primary,
-        Term term,
-        int replicasWanted,
-        boolean recovering,
-        boolean keepsLearners) {
-    public PartitionInfo {
-        if (primary.isPresent() && primary.get().term().isNewerThan(term)) {
-            throw new IllegalArgumentException("partition " + id + " of " + primary.get() + " with term " + term);
-        }
-        replicas = List.copyOf(replicas);
-        initialVoters = List.copyOf(initialVoters);
+/** A partition with its replicas. */
+public final class PartitionInfo extends RecordView<PartitionRecord> {
+    // Read from the record once, because routing and planning use them all the time.
+    private final PartitionId id;
+    private final List<ReplicaInfo> replicas;
+
+    PartitionInfo(PartitionRecord record) {
+        super(record);
+        id = new PartitionId(
+                message().getTable(), record.getTableEpoch(), message().getPartition());
+        replicas = message().getReplicasList().stream().map(ReplicaInfo::of).toList();
         var nodes = new HashSet<NodeId>();
         for (ReplicaInfo replica : replicas) {
             if (!nodes.add(replica.node())) {
@@ -49,27 +34,63 @@ public record PartitionInfo(
         }
     }
 
-    /** A partition that is not in recovery. */
-    public PartitionInfo(
-            PartitionId id,
-            List<ReplicaInfo> replicas,
-            List<NodeId> initialVoters,
-            Optional<Primary> primary,
-            int replicasWanted) {
-        this(
-                id,
-                replicas,
-                initialVoters,
-                primary,
-                primary.map(Primary::term).orElse(Term.ZERO),
-                replicasWanted,
-                false,
-                false);
-    }
-
     /** A new partition without a primary. */
     public static PartitionInfo bootstrapped(PartitionId id, List<NodeId> voters) {
-        return new PartitionInfo(id, voters.stream().map(ReplicaInfo::voter).toList(), voters, Optional.empty(), 0);
+        var record = PartitionRecord.newBuilder().setTableEpoch(id.tableEpoch());
+        record.getPartitionBuilder().setTable(id.table()).setPartition(id.partition());
+        return placed(record, voters.stream().map(ReplicaInfo::voter).toList(), voters, Optional.empty());
+    }
+
+    public Partition message() {
+        return record.getPartition();
+    }
+
+    public PartitionId id() {
+        return id;
+    }
+
+    /** In order of election preference; at least one, no node twice. */
+    public List<ReplicaInfo> replicas() {
+        return replicas;
+    }
+
+    /**
+     * The first voters, in their order. Empty once one of them was removed: its node might come back without its data,
+     * and must not bootstrap the group again.
+     */
+    public List<NodeId> initialVoters() {
+        return record.getInitialVotersList().stream()
+                .map(position -> replicas.get(position).node())
+                .toList();
+    }
+
+    /** The last reported primary, one of the replicas. It may have changed since. */
+    public Optional<Primary> primary() {
+        return record.hasPrimary()
+                ? Optional.of(
+                        new Primary(term(), replicas.get(record.getPrimary()).node()))
+                : Optional.empty();
+    }
+
+    /**
+     * The newest term with a reported primary, even if that primary was removed; 0: none. A replica that comes back
+     * without its data ignores primaries of earlier terms.
+     */
+    public Term term() {
+        return new Term(message().getTerm());
+    }
+
+    /** The number of voters, if an administrator has added or removed one; 0: as many as the table wants. */
+    public int replicasWanted() {
+        return message().getReplicasWanted();
+    }
+
+    public boolean recovering() {
+        return record.getRecovering();
+    }
+
+    public boolean keepsLearners() {
+        return record.getKeepsLearners();
     }
 
     public NodeId preferredPrimary() {
@@ -95,34 +116,30 @@ public record PartitionInfo(
 
     /** @param reported has a newer term than all earlier reports */
     public PartitionInfo withPrimary(Primary reported) {
-        return new PartitionInfo(
-                id,
-                replicas,
-                initialVoters,
-                Optional.of(reported),
-                reported.term(),
-                replicasWanted,
-                recovering,
-                keepsLearners);
+        var next = record.toBuilder();
+        next.getPartitionBuilder().setTerm(reported.term().value());
+        return placed(next, replicas, initialVoters(), Optional.of(reported));
     }
 
     public PartitionInfo withReplicasWanted(int wanted) {
-        return new PartitionInfo(id, replicas, initialVoters, primary, term, wanted, recovering, keepsLearners);
+        var next = record.toBuilder();
+        next.getPartitionBuilder().setReplicasWanted(wanted);
+        return new PartitionInfo(next.build());
     }
 
     public PartitionInfo withKeepsLearners(boolean keeps) {
-        return new PartitionInfo(id, replicas, initialVoters, primary, term, replicasWanted, recovering, keeps);
+        return new PartitionInfo(record.toBuilder().setKeepsLearners(keeps).build());
     }
 
     public PartitionInfo withRecovering(boolean recovering) {
-        return new PartitionInfo(id, replicas, initialVoters, primary, term, replicasWanted, recovering, keepsLearners);
+        return new PartitionInfo(record.toBuilder().setRecovering(recovering).build());
     }
 
     /** With one more replica, the last in the order. */
     public PartitionInfo with(ReplicaInfo added) {
         var more = new ArrayList<>(replicas);
         more.add(added);
-        return new PartitionInfo(id, more, initialVoters, primary, term, replicasWanted, recovering, keepsLearners);
+        return withReplicas(more);
     }
 
     /** With another role for the replica on {@code promoted.node()}, which keeps its place in the order. */
@@ -130,7 +147,7 @@ public record PartitionInfo(
         var changed = replicas.stream()
                 .map(replica -> replica.node().equals(promoted.node()) ? promoted : replica)
                 .toList();
-        return new PartitionInfo(id, changed, initialVoters, primary, term, replicasWanted, recovering, keepsLearners);
+        return withReplicas(changed);
     }
 
     /**
@@ -140,9 +157,7 @@ public record PartitionInfo(
         var fewer = replicas.stream()
                 .filter(replica -> !replica.node().equals(gone))
                 .toList();
-        List<NodeId> initial = initialVoters.contains(gone) ? List.of() : initialVoters;
-        var reported = primary.filter(current -> !current.node().equals(gone));
-        return new PartitionInfo(id, fewer, initial, reported, term, replicasWanted, recovering, keepsLearners);
+        return withReplicas(fewer);
     }
 
     /**
@@ -155,8 +170,7 @@ public record PartitionInfo(
                 .filter(survivors::contains)
                 .map(ReplicaInfo::voter)
                 .toList();
-        var reported = primary.filter(current -> survivors.contains(current.node()));
-        return new PartitionInfo(id, left, List.of(), reported, term, replicasWanted, true, false);
+        return placed(record.toBuilder().setRecovering(true).clearKeepsLearners(), left, List.of(), primary());
     }
 
     /** With the replica on {@code node} at {@code position} in the order, counted from 0. */
@@ -165,7 +179,7 @@ public record PartitionInfo(
         var others = new ArrayList<>(replicas);
         others.remove(moved);
         others.add(Math.min(position, others.size()), moved);
-        return new PartitionInfo(id, others, initialVoters, primary, term, replicasWanted, recovering, keepsLearners);
+        return withReplicas(others);
     }
 
     public Optional<ReplicaInfo> replica(NodeId node) {
@@ -177,5 +191,35 @@ public record PartitionInfo(
                 .filter(replica -> replica.role() == role)
                 .map(ReplicaInfo::node)
                 .toList();
+    }
+
+    private PartitionInfo withReplicas(List<ReplicaInfo> changed) {
+        return placed(record.toBuilder(), changed, initialVoters(), primary());
+    }
+
+    /** Sets the replicas. The initial voters and the primary are kept only if they are among them. */
+    private static PartitionInfo placed(
+            PartitionRecord.Builder record,
+            List<ReplicaInfo> replicas,
+            List<NodeId> initialVoters,
+            Optional<Primary> primary) {
+        var partition =
+                record.clearInitialVoters().clearPrimary().getPartitionBuilder().clearReplicas();
+        for (ReplicaInfo replica : replicas) {
+            boolean isPrimary = primary.isPresent() && primary.get().node().equals(replica.node());
+            if (isPrimary) {
+                record.setPrimary(partition.getReplicasCount());
+            }
+            Role asVoter = isPrimary ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY;
+            partition
+                    .addReplicasBuilder()
+                    .setNode(replica.node().value())
+                    .setRole(replica.role() == ReplicaInfo.Role.VOTER ? asVoter : Role.ROLE_LEARNER);
+        }
+        List<NodeId> nodes = replicas.stream().map(ReplicaInfo::node).toList();
+        if (nodes.containsAll(initialVoters)) {
+            initialVoters.forEach(voter -> record.addInitialVoters(nodes.indexOf(voter)));
+        }
+        return new PartitionInfo(record.build());
     }
 }

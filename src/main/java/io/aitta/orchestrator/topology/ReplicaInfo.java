@@ -1,6 +1,9 @@
 package io.aitta.orchestrator.topology;
 
+import static io.aitta.proto.v1.Role.ROLE_LEARNER;
+
 import io.aitta.common.NodeId;
+import io.aitta.proto.v1.Replica;
 
 /** A replica of a partition, with its role. */
 public record ReplicaInfo(NodeId node, Role role) {
@@ -16,5 +19,10 @@ public record ReplicaInfo(NodeId node, Role role) {
 
     public static ReplicaInfo learner(NodeId node) {
         return new ReplicaInfo(node, Role.LEARNER);
+    }
+
+    static ReplicaInfo of(Replica replica) {
+        var node = new NodeId(replica.getNode());
+        return replica.getRole() == ROLE_LEARNER ? learner(node) : voter(node);
     }
 }

@@ -1,91 +1,114 @@
 package io.aitta.orchestrator.topology;
 
+import com.google.protobuf.UnknownFieldSet;
 import io.aitta.common.PartitionId;
-import java.util.Collections;
+import io.aitta.proto.record.v1.TableRecord;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableOptions;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 
-/**
- * A table, without its partitions.
- *
- * @param createdEpoch the epoch in which it was created; {@link Epoch#ZERO} only for {@code _meta}
- * @param partitions how many, at least 1
- * @param replicas wanted number of voters of each partition, at least 1; there may be fewer if nodes are missing
- * @param protectedSystem whether it is a system table, which clients can neither use nor drop
- * @param learners wanted number of learners of each partition, by zone; each above 0
- * @param balanceDue whether it must be rebalanced, because its replicas may not be in the best places
- */
-public record TableInfo(
-        String name,
-        Epoch createdEpoch,
-        int partitions,
-        int replicas,
-        boolean protectedSystem,
-        TableOptions options,
-        SortedMap<String, Integer> learners,
-        boolean balanceDue) {
-    public TableInfo {
-        learners = Collections.unmodifiableSortedMap(new TreeMap<>(learners));
-        if (partitions < 1 || replicas < 1) {
+/** A table, without its partitions. */
+public final class TableInfo extends RecordView<TableRecord> {
+    private static final TableOptions DEFAULT_OPTIONS = TableOptions.newBuilder()
+            .setDefaultTimeToLiveMillis(0)
+            .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_STRONG)
+            .setMaxValueBytes(0)
+            .build();
+
+    TableInfo(TableRecord record) {
+        super(record);
+        if (partitions() < 1 || replicas() < 1) {
             throw new IllegalArgumentException(
-                    "table '" + name + "' with " + partitions + " partitions of " + replicas + " replicas");
+                    "table '" + name() + "' with " + partitions() + " partitions of " + replicas() + " replicas");
         }
     }
 
-    public TableInfo(
-            String name,
-            Epoch createdEpoch,
-            int partitions,
-            int replicas,
-            boolean protectedSystem,
-            TableOptions options) {
-        this(name, createdEpoch, partitions, replicas, protectedSystem, options, new TreeMap<>(), false);
+    /** A new table with the default options. */
+    public TableInfo(String name, Epoch createdEpoch, int partitions, int replicas) {
+        this(TableRecord.newBuilder()
+                .setTable(Table.newBuilder()
+                        .setName(name)
+                        .setCreatedEpoch(createdEpoch.value())
+                        .setPartitions(partitions)
+                        .setReplicas(replicas)
+                        .setOptions(DEFAULT_OPTIONS))
+                .build());
     }
 
-    /** A new table without options. */
-    public TableInfo(String name, Epoch createdEpoch, int partitions, int replicas, boolean protectedSystem) {
-        this(name, createdEpoch, partitions, replicas, protectedSystem, TableOptions.DEFAULT);
+    public Table message() {
+        return record.getTable();
     }
 
+    public String name() {
+        return message().getName();
+    }
+
+    /** {@link Epoch#ZERO} only for {@code _meta}. */
+    public Epoch createdEpoch() {
+        return new Epoch(message().getCreatedEpoch());
+    }
+
+    public int partitions() {
+        return message().getPartitions();
+    }
+
+    /** The wanted number of voters of each partition. There may be fewer if nodes are missing. */
+    public int replicas() {
+        return message().getReplicas();
+    }
+
+    /** The wanted number of learners of each partition, by zone; each above 0. */
+    public SortedMap<String, Integer> learners() {
+        return new TreeMap<>(message().getLearnersMap());
+    }
+
+    public boolean balanceDue() {
+        return record.getBalanceDue();
+    }
+
+    /** Options that are absent stay as they are. Fields that this build does not know are not stored. */
     public TableInfo withOptions(TableOptions options) {
-        return new TableInfo(name, createdEpoch, partitions, replicas, protectedSystem, options, learners, balanceDue);
+        var known = options.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance());
+        return with(table -> table.mergeOptions(known.build()));
     }
 
     public TableInfo withReplicas(int replicas) {
-        return new TableInfo(name, createdEpoch, partitions, replicas, protectedSystem, options, learners, balanceDue);
+        return with(table -> table.setReplicas(replicas));
     }
 
     /** @param count 0: no learners in this zone any more */
     public TableInfo withLearners(String zone, int count) {
-        var changed = new TreeMap<>(learners);
-        if (count == 0) {
-            changed.remove(zone);
-        } else {
-            changed.put(zone, count);
-        }
-        return new TableInfo(name, createdEpoch, partitions, replicas, protectedSystem, options, changed, balanceDue);
+        return with(table -> count == 0 ? table.removeLearners(zone) : table.putLearners(zone, count));
     }
 
     public TableInfo withBalanceDue(boolean due) {
-        return new TableInfo(name, createdEpoch, partitions, replicas, protectedSystem, options, learners, due);
+        return new TableInfo(record.toBuilder().setBalanceDue(due).build());
+    }
+
+    private TableInfo with(UnaryOperator<Table.Builder> change) {
+        return new TableInfo(
+                record.toBuilder().setTable(change.apply(message().toBuilder())).build());
     }
 
     /** The wanted number of voters of a partition. */
     public int replicasWantedOf(PartitionInfo partition) {
-        return partition.replicasWanted() > 0 ? partition.replicasWanted() : replicas;
+        return partition.replicasWanted() > 0 ? partition.replicasWanted() : replicas();
     }
 
     /** Whether this is {@code _meta}, the table that stores the topology. */
     public boolean isMeta() {
-        return name.equals(PartitionId.META.table());
+        return name().equals(PartitionId.META.table());
     }
 
     /** @throws IllegalArgumentException if {@code partition} is not 0 to {@link #partitions} minus 1 */
     public PartitionId partition(int partition) {
-        if (partition < 0 || partition >= partitions) {
+        if (partition < 0 || partition >= partitions()) {
             throw new IllegalArgumentException(
-                    "table '" + name + "' has partitions 0 to " + (partitions - 1) + ", not " + partition);
+                    "table '" + name() + "' has partitions 0 to " + (partitions() - 1) + ", not " + partition);
         }
-        return new PartitionId(name, createdEpoch.value(), partition);
+        return new PartitionId(name(), createdEpoch().value(), partition);
     }
 }

@@ -2,6 +2,7 @@ package io.aitta.orchestrator.topology;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -34,9 +35,10 @@ public final class Topology {
     private final Map<String, TableInfo> tables;
     private final Map<String, List<PartitionInfo>> partitions;
     private final Moves moves;
-    private final List<RemovedNode> removed;
-    // Created when it is first needed. If two threads create it at the same time, this does no harm.
+    private final List<RemovedNodeRecord> removed;
+    // Both are created when they are first needed. If two threads do so at the same time, this does no harm.
     private volatile Map<NodeId, List<PartitionInfo>> byNode;
+    volatile byte[] encoded;
 
     /** A topology in which nothing was moved or removed yet. */
     public Topology(
@@ -56,7 +58,7 @@ public final class Topology {
             Collection<NodeInfo> nodes,
             Map<TableInfo, List<PartitionInfo>> tables,
             Moves moves,
-            List<RemovedNode> removed) {
+            List<RemovedNodeRecord> removed) {
         this.moves = moves;
         this.removed = List.copyOf(removed);
         this.epoch = epoch;
@@ -120,7 +122,7 @@ public final class Topology {
     }
 
     /** The removed nodes, the newest last. Old ones are forgotten. */
-    public List<RemovedNode> removed() {
+    public List<RemovedNodeRecord> removed() {
         return removed;
     }
 

@@ -2,6 +2,7 @@ package io.aitta.orchestrator.topology;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,11 +19,11 @@ import java.util.function.UnaryOperator;
 public final class TopologyBuilder {
     private final Topology base;
     private final Map<NodeId, NodeInfo> nodes = new HashMap<>();
-    private final List<RemovedNode> removed;
+    private final List<RemovedNodeRecord> removed;
     private final Map<String, TableInfo> tables = new HashMap<>();
     private final Map<String, List<PartitionInfo>> partitions = new HashMap<>();
     private final Map<Long, Move> moves = new TreeMap<>();
-    private final List<FinishedMove> ended;
+    private final List<Move> ended;
     private long movesBegun;
     private boolean balancingPaused;
     private final List<String> changes = new ArrayList<>();
@@ -55,11 +56,13 @@ public final class TopologyBuilder {
 
     /** Removes a node that holds no replicas, and remembers its data directory. */
     public TopologyBuilder remove(NodeId id) {
-        removed.add(
-                new RemovedNode(id, nodes.remove(id).incarnation(), base.epoch().next()));
-        nodes.replaceAll((other, node) -> node.overrides().replacedBy().equals(Optional.of(id))
-                ? node.withOverrides(node.overrides().drained(Optional.empty()))
-                : node);
+        removed.add(RemovedNodeRecord.newBuilder()
+                .setNode(id.value())
+                .setIncarnation(nodes.remove(id).incarnation())
+                .setRemovedEpoch(base.epoch().next().value())
+                .build());
+        nodes.replaceAll(
+                (other, node) -> node.replacedBy().equals(Optional.of(id)) ? node.drained(Optional.empty()) : node);
         return this;
     }
 
@@ -107,9 +110,9 @@ public final class TopologyBuilder {
     }
 
     /** Records the end of a move. The caller changes the replicas. */
-    public TopologyBuilder end(Move move, FinishedMove.Outcome outcome, String message, long nowMillis) {
+    public TopologyBuilder end(Move move, Move.Outcome outcome, String message, long nowMillis) {
         moves.remove(move.id());
-        ended.add(new FinishedMove(move, outcome, message, nowMillis));
+        ended.add(move.finished(outcome, message, nowMillis));
         return this;
     }
 

@@ -65,7 +65,7 @@ public sealed interface TopologyCommand {
     /** Reports that the last step of these moves is done. Unknown moves are ignored. */
     record EndMoves(List<MoveEnd> ends, long nowMillis) implements TopologyCommand {}
 
-    record MoveEnd(long id, FinishedMove.Outcome outcome, String message) {}
+    record MoveEnd(long id, Move.Outcome outcome, String message) {}
 
     /**
      * Sets the preferred primary of each listed partition. If any of the named replicas is not a voter, nothing

@@ -18,13 +18,16 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.Value;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
+import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.record.v1.StoredChanges;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -81,6 +84,11 @@ public final class MessageTypes extends SimpleModule {
         addBytes(StoredChanges.class, MessageLite::toByteArray, StoredChanges::parseFrom);
         addBytes(GetOperation.class, MessageLite::toByteArray, GetOperation::parseFrom);
         addBytes(GetOutcome.class, MessageLite::toByteArray, GetOutcome::parseFrom);
+        addBytes(TableOptions.class, MessageLite::toByteArray, TableOptions::parseFrom);
+        addBytes(
+                NodeInfo.class,
+                node -> node.record().toByteArray(),
+                bytes -> new NodeInfo(NodeRecord.parseFrom(bytes)));
         setMixInAnnotation(Replica.Request.class, Timed.class);
         setMixInAnnotation(Replica.Outcomes.class, Compact.class);
         setMixInAnnotation(Replica.Range.class, Compact.class);

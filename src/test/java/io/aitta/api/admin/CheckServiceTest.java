@@ -1,5 +1,8 @@
 package io.aitta.api.admin;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
@@ -13,7 +16,7 @@ import io.aitta.orchestrator.singleton.TestViews;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.NodeOverrides;
+import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.partition.agent.NodeAgents.Disk;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
@@ -44,7 +47,7 @@ class CheckServiceTest {
     private static final long ONE_LOOK_MILLIS = 1_000;
 
     private final FakeNodes nodes = new FakeNodes();
-    private final TopologyView view = TestViews.of(TopologyEncoderTest.cluster(3, Map.of("users", 3)));
+    private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
     private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
     private OptionalInt planned = OptionalInt.of(0);
     private List<SpaceShortage> shortages = List.of();
@@ -202,13 +205,13 @@ class CheckServiceTest {
 
     @Test
     void replicasThatCannotBePlacedForLackOfSpaceAreReported() {
-        shortages = List.of(new SpaceShortage(Move.Cause.REPAIR, new NodeId("n003"), 2, 2 * GIB));
+        shortages = List.of(new SpaceShortage(MOVE_CAUSE_REPAIR, new NodeId("n003"), 2, 2 * GIB));
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_DISK,
                 "node n003 lacks the disk space for 2 replicas (2,048 MiB, cause: repair): add disk space or a node, or"
                         + " delete data");
-        shortages = List.of(new SpaceShortage(Move.Cause.BALANCE, new NodeId("n003"), 2, 2 * GIB));
+        shortages = List.of(new SpaceShortage(MOVE_CAUSE_BALANCE, new NodeId("n003"), 2, 2 * GIB));
         assertThat(onlyFinding().getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_HEALTHY);
     }
 
@@ -252,10 +255,7 @@ class CheckServiceTest {
         TestViews.offer(
                 view,
                 view.current().toBuilder()
-                        .put(view.current()
-                                .node(two)
-                                .orElseThrow()
-                                .withOverrides(NodeOverrides.NONE.drained(Optional.empty())))
+                        .put(view.current().node(two).orElseThrow().drained(Optional.empty()))
                         .build());
         NODES.forEach(node -> vitals(node, 13, 0, 50 * GIB));
         finds(
@@ -367,14 +367,14 @@ class CheckServiceTest {
 
     @Test
     void aMoveThatHasWaitedForLongIsReported() {
-        var move = new Move(
+        var move = Move.begun(
                 7,
-                new PartitionId("users", 1, 0),
-                Optional.empty(),
-                Optional.of(new NodeId("n003")),
-                ReplicaInfo.Role.VOTER,
-                Move.Cause.MANUAL,
-                false,
+                new PlannedMove(
+                        new PartitionId("users", 1, 0),
+                        Optional.empty(),
+                        Optional.of(new NodeId("n003")),
+                        ReplicaInfo.Role.VOTER,
+                        MOVE_CAUSE_MANUAL),
                 System.currentTimeMillis() - 90_000);
         TestViews.offer(view, view.current().toBuilder().begin(move).build());
         NODES.forEach(node -> vitals(node, 13, 0, 50 * GIB));

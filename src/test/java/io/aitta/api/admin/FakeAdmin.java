@@ -32,7 +32,7 @@ public final class FakeAdmin {
 
     public FakeAdmin(TopologySource messages, PartitionAccess partitions, LimitSettings limits) {
         var nodes = new FakeNodes().with("n001", NodeState.UP);
-        var view = TestViews.of(TopologyEncoderTest.cluster(3, Map.of("default", 16)));
+        var view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("default", 16)));
         service = new AdminServiceFactory(view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits)
                 .create(
                         (command, deadlineNanos) -> {

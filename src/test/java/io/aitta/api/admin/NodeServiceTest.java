@@ -13,7 +13,6 @@ import io.aitta.orchestrator.singleton.TestViews;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
@@ -46,7 +45,7 @@ class NodeServiceTest {
             .with("n002", NodeState.UP)
             .with("n003", NodeState.UP)
             .with("n004", NodeState.UP);
-    private final TopologyView view = TestViews.of(TopologyEncoderTest.cluster(4, Map.of("users", 4)));
+    private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(4, Map.of("users", 4)));
     private final TopologyMessageCache messages = new TopologyMessageCache(view, nodes);
     private final List<AdminCommand> submitted = new ArrayList<>();
     private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
@@ -94,8 +93,7 @@ class NodeServiceTest {
     @Test
     void what_a_drained_node_cannot_give_away_is_described() {
         var n1 = DescribeNodeRequest.newBuilder().setNode("n001").build();
-        change(next -> next.put(
-                view.current().node(N1).orElseThrow().withOverrides(NodeOverrides.NONE.drained(Optional.empty()))));
+        change(next -> next.put(view.current().node(N1).orElseThrow().drained(Optional.empty())));
         assertThat(done(admin.describeNode(n1, soon())).getStrandedList()).isEmpty();
         nodes.with("n003", NodeState.DOWN).with("n004", NodeState.DOWN);
         assertThat(done(admin.describeNode(n1, soon())).getStrandedList())
@@ -108,10 +106,8 @@ class NodeServiceTest {
     @Test
     void joining_drained_and_removed_nodes_are_reported_as_such() {
         nodes.with("n005", NodeState.UP).with("n003", NodeState.UNREACHABLE).with("n004", NodeState.DOWN);
-        change(next -> next.put(view.current()
-                .node(new NodeId("n002"))
-                .orElseThrow()
-                .withOverrides(NodeOverrides.NONE.drained(Optional.empty()))));
+        change(next ->
+                next.put(view.current().node(new NodeId("n002")).orElseThrow().drained(Optional.empty())));
         assertThat(messages.current().getNodesList())
                 .extracting(Node::getId, Node::getState)
                 .containsExactly(
@@ -120,7 +116,7 @@ class NodeServiceTest {
                         org.assertj.core.groups.Tuple.tuple("n003", io.aitta.proto.v1.NodeState.NODE_STATE_UNREACHABLE),
                         org.assertj.core.groups.Tuple.tuple("n004", io.aitta.proto.v1.NodeState.NODE_STATE_DOWN),
                         org.assertj.core.groups.Tuple.tuple("n005", io.aitta.proto.v1.NodeState.NODE_STATE_JOINING));
-        var five = TopologyEncoderTest.cluster(5, Map.of());
+        var five = PublicTopologyTest.cluster(5, Map.of());
         change(next -> next.put(five.node(new NodeId("n005")).orElseThrow()));
         change(next -> next.remove(new NodeId("n005")));
         assertThat(messages.current().getNodesCount())
@@ -134,7 +130,7 @@ class NodeServiceTest {
 
     @Test
     void an_id_is_reported_once_however_often_its_node_was_removed_and_came_back() {
-        var cluster = TopologyEncoderTest.cluster(16, Map.of());
+        var cluster = PublicTopologyTest.cluster(16, Map.of());
         for (int number = 5; number <= 16; number++) {
             comesAndGoes(cluster.node(new NodeId("n%03d".formatted(number))).orElseThrow());
         }
@@ -152,7 +148,7 @@ class NodeServiceTest {
                 .hasSize(10);
         assertThat(view.current().removed())
                 .as("its old data directories stay forbidden")
-                .filteredOn(node -> node.id().equals(first.id()))
+                .filteredOn(node -> node.getNode().equals(first.id().value()))
                 .hasSize(2);
     }
 
@@ -176,14 +172,10 @@ class NodeServiceTest {
                 .as("those that both of them hold")
                 .containsExactly(0, 3);
 
-        change(next -> next.put(view.current()
-                .node(new NodeId("n002"))
-                .orElseThrow()
-                .withOverrides(NodeOverrides.NONE.declaredLost())));
-        change(next -> next.put(view.current()
-                .node(new NodeId("n003"))
-                .orElseThrow()
-                .withOverrides(NodeOverrides.NONE.declaredLost())));
+        change(next ->
+                next.put(view.current().node(new NodeId("n002")).orElseThrow().declaredLost()));
+        change(next ->
+                next.put(view.current().node(new NodeId("n003")).orElseThrow().declaredLost()));
         assertThat(done(remove("n001", true, true)).getLostList())
                 .extracting(PartitionName::getPartition)
                 .containsExactly(0);

@@ -44,7 +44,7 @@ class ReplicaComparisonTest {
                 written.add((byte[]) given[1]);
                 return CompletableFuture.<WriteReply>completedFuture(writing);
             });
-    private final TopologyView view = TestViews.of(TopologyEncoderTest.cluster(3, Map.of("users", 1)));
+    private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 1)));
     private final ReplicaComparison comparison = new ReplicaComparison(
             view, new TopologyMessageCache(view, nodes), new LiveStateCollector(nodes, nodes), partitions);
 

@@ -3,6 +3,7 @@ package io.aitta.api.admin;
 import static io.aitta.api.admin.Responses.done;
 import static io.aitta.api.admin.Responses.rejection;
 import static io.aitta.api.admin.Responses.soon;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
@@ -15,10 +16,10 @@ import io.aitta.orchestrator.singleton.TestViews;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
@@ -75,7 +76,7 @@ class ReplicaServiceTest {
             .with("n002", NodeState.UP)
             .with("n003", NodeState.UP)
             .with("n004", NodeState.UP);
-    private final TopologyView view = TestViews.of(TopologyEncoderTest.cluster(4, Map.of("users", 4)));
+    private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(4, Map.of("users", 4)));
     private final List<AdminCommand> submitted = new ArrayList<>();
     private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
     private OrchestratorReply commandResponse = new OrchestratorReply.Done(13, 0);
@@ -279,7 +280,7 @@ class ReplicaServiceTest {
     void finished_moves_are_listed_only_on_request() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.LEARNER);
         execute(new TopologyCommand.EndMoves(
-                List.of(new MoveEnd(1, FinishedMove.Outcome.FAILED, "node n004 was away for too long")), 77));
+                List.of(new MoveEnd(1, Move.Outcome.FAILED, "node n004 was away for too long")), 77));
         assertThat(list(false)).isEmpty();
         assertThat(list(true)).singleElement().satisfies(ended -> {
             assertThat(ended.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_FAILED);
@@ -369,9 +370,9 @@ class ReplicaServiceTest {
 
     @Test
     void the_plan_for_a_node_that_came_empty_fills_it() {
-        Topology even = TopologyEncoderTest.cluster(4, Map.of("users", 16));
+        Topology even = PublicTopologyTest.cluster(4, Map.of("users", 16));
         var crowded = new HashMap<>(Map.of("users", 16));
-        var five = TopologyEncoderTest.cluster(5, crowded);
+        var five = PublicTopologyTest.cluster(5, crowded);
         Topology topology = even.toBuilder()
                 .put(five.node(new NodeId("n005")).orElseThrow())
                 .build();
@@ -389,7 +390,7 @@ class ReplicaServiceTest {
     @Test
     void the_plan_leaves_the_topologys_own_table_alone_as_a_rebalance_does() {
         var infos = List.of(node("n001", "a"), node("n002", "a"), node("n003", "a"), node("n004", "b"));
-        var meta = new TableInfo("_meta", Epoch.ZERO, 1, 3, true);
+        var meta = new TableInfo("_meta", Epoch.ZERO, 1, 3);
         var held = List.of(PartitionInfo.bootstrapped(PartitionId.META, List.of(N1, N2, N3)));
         TestViews.offer(view, new Topology(new Epoch(13), "a-cluster", infos, Map.of(meta, held)));
         var dry = done(
@@ -499,7 +500,7 @@ class ReplicaServiceTest {
     }
 
     private void begin(Optional<NodeId> to, Optional<NodeId> from, ReplicaInfo.Role role) {
-        change(next -> next.begin(new Move(1, FIRST, to, from, role, Move.Cause.MANUAL, false, 5)));
+        change(next -> next.begin(Move.begun(1, new PlannedMove(FIRST, to, from, role, MOVE_CAUSE_MANUAL), 5)));
     }
 
     private void change(UnaryOperator<TopologyBuilder> change) {

@@ -15,7 +15,7 @@ class TopologyMessageCacheTest {
     void anUnhealthyNodeIsShownWithItsFault() throws Exception {
         var nodes = new FakeNodes();
         nodes.faults.put(new NodeId("n002"), new Fault(Fault.Kind.DISK_SLOW, "the disk of node n002 is slow"));
-        try (var messages = new TopologyMessageCache(TestViews.of(TopologyEncoderTest.cluster(3, Map.of())), nodes)) {
+        try (var messages = new TopologyMessageCache(TestViews.of(PublicTopologyTest.cluster(3, Map.of())), nodes)) {
             assertThat(messages.current().getNodesList())
                     .extracting(Node::getFault)
                     .containsExactly("", "disk_slow", "");
@@ -25,7 +25,7 @@ class TopologyMessageCacheTest {
 
     @Test
     void aRelocatedNodeDoesNotSendClientsToTheOriginalCluster() throws Exception {
-        var view = TestViews.of(TopologyEncoderTest.cluster(3, Map.of("users", 3)));
+        var view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
         try (var messages = new TopologyMessageCache(view, new FakeNodes(), Set.of("10.0.0.2:7401", "10.0.0.3:7401"))) {
             assertThat(messages.current().getNodesList())
                     .extracting(Node::getGrpcEndpoint)

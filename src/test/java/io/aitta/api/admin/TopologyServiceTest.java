@@ -11,7 +11,6 @@ import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.singleton.TestViews;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.rules.Decision;
@@ -19,6 +18,7 @@ import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTopologyRequest;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TopologyHistory;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +38,8 @@ class TopologyServiceTest {
             List.of(NODE),
             List.of(N1),
             1,
-            new AdminCommand.CreateTable("users", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT),
+            new AdminCommand.CreateTable(
+                    "users", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance()),
             new TopologyCommand.TableDefaults(1, 3));
 
     private final List<Topology> epochs = new ArrayList<>();

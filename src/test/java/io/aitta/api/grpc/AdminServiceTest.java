@@ -20,9 +20,7 @@ import io.aitta.proto.v1.ListPartitionsRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.grpc.Status.Code;
-import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.OptionalLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,10 +49,7 @@ class AdminServiceTest {
         assertThat(open.admin.submitted)
                 .containsExactly(
                         new AdminCommand.CreateTable(
-                                "users",
-                                OptionalInt.of(4_096),
-                                OptionalInt.empty(),
-                                io.aitta.orchestrator.topology.TableOptions.DEFAULT),
+                                "users", OptionalInt.of(4_096), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                         new AdminCommand.DropTable("users"));
     }
 
@@ -160,8 +155,8 @@ class AdminServiceTest {
     void altering_a_table_changes_only_the_given_options() {
         admin.alterTable(alter(TableOptions.newBuilder().setMaxValueBytes(9)));
         assertThat(open.admin.submitted)
-                .containsExactly(
-                        new AdminCommand.AlterTable("t", OptionalLong.empty(), Optional.empty(), OptionalInt.of(9)));
+                .containsExactly(new AdminCommand.AlterTable(
+                        "t", TableOptions.newBuilder().setMaxValueBytes(9).build()));
     }
 
     @Test

@@ -2,10 +2,14 @@ package io.aitta.orchestrator.balancer;
 
 import static io.aitta.orchestrator.balancer.PlanWorld.PARTITION_BYTES;
 import static io.aitta.orchestrator.balancer.PlanWorld.id;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.orchestrator.topology.Move.Cause;
 import io.aitta.orchestrator.topology.PlannedMove;
+import io.aitta.proto.v1.MoveCause;
 import org.junit.jupiter.api.Test;
 
 /** Three nodes hold a table of four partitions, and a fourth one has space for only one of them. */
@@ -20,7 +24,7 @@ class DiskSpacePlanningTest {
     void balancingGivesANodeWhatFitsAndTheRestWhenThereIsSpace() {
         world.balance("t").settle();
         assertThat(world.voters("t")).containsEntry("n4", 1);
-        assertThat(world.plan().shortages()).containsExactly(shortage(Cause.BALANCE, 2));
+        assertThat(world.plan().shortages()).containsExactly(shortage(MOVE_CAUSE_BALANCE, 2));
         assertThat(world.plan().unbalanced()).containsExactly("t");
 
         world.spaceFor("n4", 3).settle();
@@ -40,7 +44,8 @@ class DiskSpacePlanningTest {
 
     @Test
     void aMoveInProgressHoldsItsSpace() {
-        world.balance("t").begin(PlannedMove.replace(world.partition("t", 0).id(), id("n1"), id("n4"), Cause.MANUAL));
+        world.balance("t")
+                .begin(PlannedMove.replace(world.partition("t", 0).id(), id("n1"), id("n4"), MOVE_CAUSE_MANUAL));
         assertThat(world.planned()).isEmpty();
     }
 
@@ -48,7 +53,7 @@ class DiskSpacePlanningTest {
     void aRepairGoesToTheNodesThatHaveSpace() {
         world.lost("n1").settle();
         assertThat(world.voters("t")).containsEntry("n4", 1);
-        assertThat(world.plan().shortages()).containsExactly(shortage(Cause.REPAIR, 3));
+        assertThat(world.plan().shortages()).containsExactly(shortage(MOVE_CAUSE_REPAIR, 3));
 
         world.nodes("n5").settle();
         assertThat(world.voters("t")).containsEntry("n4", 1).containsEntry("n5", 3);
@@ -58,7 +63,7 @@ class DiskSpacePlanningTest {
     void aDrainLeavesWhatDoesNotFitWhereItIs() {
         world.drain("n1").settle();
         assertThat(world.voters("t")).containsEntry("n4", 1).containsEntry("n1", 3);
-        assertThat(world.plan().shortages()).containsExactly(shortage(Cause.DRAIN, 3));
+        assertThat(world.plan().shortages()).containsExactly(shortage(MOVE_CAUSE_DRAIN, 3));
     }
 
     @Test
@@ -69,7 +74,7 @@ class DiskSpacePlanningTest {
         assertThat(DiskCapacity.available(-1, 0)).isNegative();
     }
 
-    private static SpaceShortage shortage(Cause cause, int replicas) {
+    private static SpaceShortage shortage(MoveCause cause, int replicas) {
         return new SpaceShortage(cause, id("n4"), replicas, replicas * PARTITION_BYTES);
     }
 }

@@ -8,7 +8,6 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
@@ -60,9 +59,9 @@ final class PlanWorld {
         return this;
     }
 
-    PlanWorld override(String name, UnaryOperator<NodeOverrides> change) {
+    PlanWorld override(String name, UnaryOperator<NodeInfo> change) {
         NodeInfo node = nodes.get(id(name));
-        nodes.put(node.id(), node.withOverrides(change.apply(node.overrides())));
+        nodes.put(node.id(), change.apply(node));
         return this;
     }
 
@@ -95,7 +94,7 @@ final class PlanWorld {
     /** @param places for each partition the names of its nodes, separated by spaces; '+' before a name: a learner */
     PlanWorld table(String name, int replicas, String... places) {
         var epoch = new Epoch(name.equals(PartitionId.META.table()) ? 0 : 1);
-        var table = new TableInfo(name, epoch, places.length, replicas, false);
+        var table = new TableInfo(name, epoch, places.length, replicas);
         var held = new ArrayList<PartitionInfo>();
         for (String place : places) {
             List<String> all = Arrays.asList(place.split(" "));
@@ -119,7 +118,7 @@ final class PlanWorld {
         var candidates = nodes.values().stream()
                 .map(node -> new Placement.Candidate(node.id(), node.zone(), node.weight(), 0, 0))
                 .toList();
-        var table = new TableInfo(name, new Epoch(1), count, replicas, false);
+        var table = new TableInfo(name, new Epoch(1), count, replicas);
         var held = new ArrayList<PartitionInfo>();
         for (List<NodeId> place : Placement.place(candidates, replicas, count).orElseThrow()) {
             held.add(PartitionInfo.bootstrapped(table.partition(held.size()), place));
@@ -152,8 +151,7 @@ final class PlanWorld {
     PlanWorld begin(PlannedMove move) {
         move.to().ifPresent(to -> replace(partition(move.partition()).with(ReplicaInfo.learner(to))));
         var all = new ArrayList<>(moves.inProgress());
-        all.add(new Move(
-                moves.begun() + 1, move.partition(), move.to(), move.from(), move.role(), move.cause(), false, 0));
+        all.add(Move.begun(moves.begun() + 1, move, 0));
         moves = new Moves(moves.begun() + 1, all, List.of(), moves.balancingPaused());
         return this;
     }
@@ -288,12 +286,12 @@ final class PlanWorld {
     }
 
     boolean isLost(NodeId node) {
-        return lost.contains(node) || nodes.get(node).overrides().lost();
+        return lost.contains(node) || nodes.get(node).lost();
     }
 
     boolean mayGet(NodeId node) {
         NodeInfo info = nodes.get(node);
-        return isUp(node) && info.weight() > 0 && !info.overrides().draining();
+        return isUp(node) && info.weight() > 0 && !info.draining();
     }
 
     List<NodeId> mayGet() {
@@ -348,7 +346,7 @@ final class PlanWorld {
                 .append(isUp(node.id()) ? "" : " down")
                 .append(lost.contains(node.id()) ? " lost" : "")
                 .append(' ')
-                .append(node.overrides()));
+                .append(node));
         tables.forEach((name, table) -> {
             text.append("\n  ").append(table);
             partitions.get(name).forEach(one -> text.append("\n    ")

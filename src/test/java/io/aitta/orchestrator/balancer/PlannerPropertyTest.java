@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Topology;
@@ -196,7 +195,7 @@ class PlannerPropertyTest {
         switch (random.nextInt(12)) {
             case 0 -> world.down(name);
             case 1 -> world.lost(name);
-            case 2 -> world.down(name).override(name, NodeOverrides::declaredLost);
+            case 2 -> world.down(name).override(name, NodeInfo::declaredLost);
             case 3 -> world.drain(name);
             case 4 ->
                 world.override(
@@ -237,10 +236,9 @@ class PlannerPropertyTest {
             }
             if (free) {
                 assertThat(voters).as("voters of %s", partition).hasSize(world.wanted(partition));
-                assertThat(voters)
-                        .noneMatch(node -> world.info(node).overrides().draining());
+                assertThat(voters).noneMatch(node -> world.info(node).draining());
             }
-            assertThat(voters).noneMatch(node -> world.info(node).overrides().lost() || free && world.isLost(node));
+            assertThat(voters).noneMatch(node -> world.info(node).lost() || free && world.isLost(node));
         }
     }
 
@@ -254,7 +252,7 @@ class PlannerPropertyTest {
             return; // replicas may then also stay to keep a majority
         }
         for (NodeInfo node : topology.nodes()) {
-            if (node.overrides().draining()) {
+            if (node.draining()) {
                 int told = UnmovableReplicas.on(
                                 topology, node.id(), world.conditions().up())
                         .stream()

@@ -1,12 +1,17 @@
 package io.aitta.orchestrator.balancer;
 
 import static io.aitta.orchestrator.balancer.PlanWorld.id;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_ZONE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.topology.Move.Cause;
-import io.aitta.orchestrator.topology.NodeOverrides;
+import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo.Role;
@@ -40,7 +45,7 @@ class PlannerTest {
                 .node("c1", "c", 1)
                 .table("t", 3, "a1 b1 c1", "a1 b2 c1", "a1 b2 c1")
                 .lost("b1");
-        assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("b1"), id("b3"), Cause.REPAIR));
+        assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("b1"), id("b3"), MOVE_CAUSE_REPAIR));
     }
 
     @Test
@@ -51,7 +56,7 @@ class PlannerTest {
                 .table("t", 1, "n1", "n2", "big", "big")
                 .table("u", 2, "n1 big", "n1 n2")
                 .change("t", 0, partition -> partition.withReplicasWanted(2));
-        assertThat(world.planned()).containsExactly(PlannedMove.add(FIRST, id("big"), Role.VOTER, Cause.FILL));
+        assertThat(world.planned()).containsExactly(PlannedMove.add(FIRST, id("big"), Role.VOTER, MOVE_CAUSE_FILL));
     }
 
     @Test
@@ -80,17 +85,15 @@ class PlannerTest {
                 .table("t", 3, "n1 n2 n3")
                 .lost("n3");
         assertThat(world.planned()).isEmpty();
-        world.override("n3", NodeOverrides::declaredLost);
-        assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n3"), Cause.REPAIR));
+        world.override("n3", NodeInfo::declaredLost);
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n3"), MOVE_CAUSE_REPAIR));
     }
 
     @Test
     void aNodeThatWasDeclaredLostAndIsBackStillHasAVoteUntilItIsReplaced() {
-        PlanWorld world = new PlanWorld()
-                .nodes("n1", "n2", "n3")
-                .table("t", 2, "n1 n2")
-                .override("n2", NodeOverrides::declaredLost);
-        assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("n2"), id("n3"), Cause.REPAIR));
+        PlanWorld world =
+                new PlanWorld().nodes("n1", "n2", "n3").table("t", 2, "n1 n2").override("n2", NodeInfo::declaredLost);
+        assertThat(world.planned()).containsExactly(PlannedMove.replace(FIRST, id("n2"), id("n3"), MOVE_CAUSE_REPAIR));
     }
 
     @Test
@@ -99,7 +102,7 @@ class PlannerTest {
                 .nodes("n1", "n2", "n3", "n4", "n5")
                 .table("t", 3, "n1 n2 n3 n4")
                 .lost("n2");
-        assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n2"), Cause.REPAIR));
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n2"), MOVE_CAUSE_REPAIR));
     }
 
     @Test
@@ -117,7 +120,7 @@ class PlannerTest {
                 .lost("n3");
         assertThat(world.planned())
                 .extracting(PlannedMove::cause)
-                .containsExactly(Cause.REPAIR, Cause.REPAIR, Cause.FILL);
+                .containsExactly(MOVE_CAUSE_REPAIR, MOVE_CAUSE_REPAIR, MOVE_CAUSE_FILL);
     }
 
     // ---- filling up -----------------------------------------------------------------------------------------------
@@ -146,7 +149,7 @@ class PlannerTest {
         assertThat(world.voters("t").values()).containsOnly(20);
         assertThat(world.done)
                 .extracting(PlannedMove::cause)
-                .containsOnly(Cause.FILL)
+                .containsOnly(MOVE_CAUSE_FILL)
                 .hasSize(48);
         world.change("t", table -> table.withReplicas(3)).settle();
         assertThat(world.voters("t").values()).containsOnly(12);
@@ -167,7 +170,7 @@ class PlannerTest {
                 .nodes("n1", "n2", "n3", "n4", "n5")
                 .table("t", 3, "n1 n2 n3 n4 n5")
                 .drain("n3");
-        assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n3"), Cause.EXCESS));
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(FIRST, id("n3"), MOVE_CAUSE_EXCESS));
         world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4", "n5")
                 .table("t", 3, "n1 n2 n3 n4 n5")
@@ -186,7 +189,7 @@ class PlannerTest {
                 new PlanWorld().nodes("n1", "n2", "n3", "n4").placed("t", 3, 20).drain("n2");
         Planner.Plan plan = world.plan();
         assertThat(plan.preferences()).hasSize(5);
-        assertThat(plan.moves()).hasSize(15).extracting(PlannedMove::cause).containsOnly(Cause.DRAIN);
+        assertThat(plan.moves()).hasSize(15).extracting(PlannedMove::cause).containsOnly(MOVE_CAUSE_DRAIN);
         world.settle();
         assertThat(world.voters("t")).isEqualTo(Map.of("n1", 20, "n3", 20, "n4", 20));
         assertThat(world.primaries("t")).doesNotContainKey("n2");
@@ -234,7 +237,7 @@ class PlannerTest {
                 new PlanWorld().nodes("n1", "n2", "n3").placed("t", 3, 40).nodes("n4");
         assertThat(world.plan()).isEqualTo(new Planner.Plan(List.of(), List.of(), tables()));
         world.balance("t");
-        assertThat(world.planned()).hasSize(30).extracting(PlannedMove::cause).containsOnly(Cause.BALANCE);
+        assertThat(world.planned()).hasSize(30).extracting(PlannedMove::cause).containsOnly(MOVE_CAUSE_BALANCE);
         world.pauseBalancing();
         assertThat(world.plan()).isEqualTo(new Planner.Plan(List.of(), List.of(), tables("t")));
     }
@@ -255,7 +258,7 @@ class PlannerTest {
                 .node("a3", "a", 1)
                 .placed("t", 3, 30);
         world.node("b1", "b", 1).node("b2", "b", 1).node("b3", "b", 1).balance("t");
-        assertThat(world.planned()).hasSize(30).extracting(PlannedMove::cause).containsOnly(Cause.ZONE);
+        assertThat(world.planned()).hasSize(30).extracting(PlannedMove::cause).containsOnly(MOVE_CAUSE_ZONE);
         world.settle();
         assertThat(world.voters("t").values()).containsOnly(15);
         assertThat(world.done).as("the fewest there can be").hasSize(45);
@@ -295,7 +298,7 @@ class PlannerTest {
         PlanWorld world =
                 new PlanWorld().nodes("n1", "n2").table("t", 1, "n1", "n1").balance("t");
         assertThat(world.planned()).hasSize(1);
-        world.begin(PlannedMove.replace(FIRST, id("n1"), id("n2"), Cause.BALANCE));
+        world.begin(PlannedMove.replace(FIRST, id("n1"), id("n2"), MOVE_CAUSE_BALANCE));
         assertThat(world.plan()).isEqualTo(new Planner.Plan(List.of(), List.of(), tables("t")));
         assertThat(world.lost("n2").planned()).isEmpty();
     }
@@ -358,7 +361,7 @@ class PlannerTest {
                 .change("t", table -> table.withReplicas(2));
         assertThat(world.plan().preferences()).isEmpty();
         world.balance("t").settle();
-        assertThat(world.done.stream().filter(move -> move.cause() != Cause.BALANCE))
+        assertThat(world.done.stream().filter(move -> move.cause() != MOVE_CAUSE_BALANCE))
                 .isEmpty();
         assertThat(world.primaries("t").values()).allMatch(count -> count == 2 || count == 3);
     }
@@ -456,7 +459,7 @@ class PlannerTest {
         assertThat(meta(world)).containsExactly(id("n1"), id("n4"), id("n3"));
         world.lost("n3");
         assertThat(world.planned()).isEmpty();
-        world.override("n3", NodeOverrides::declaredLost).settle();
+        world.override("n3", NodeInfo::declaredLost).settle();
         assertThat(meta(world)).containsExactly(id("n1"), id("n4"));
     }
 
@@ -466,13 +469,13 @@ class PlannerTest {
                 .nodes("n1", "n2", "n3", "n4")
                 .table("_meta", 5, "n4 n1 n2 n3")
                 .lost("n4");
-        assertThat(world.planned()).containsExactly(PlannedMove.remove(PartitionId.META, id("n4"), Cause.EXCESS));
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(PartitionId.META, id("n4"), MOVE_CAUSE_EXCESS));
         world = new PlanWorld()
                 .nodes("n1", "n2", "n3", "n4", "n5")
                 .table("_meta", 5, "n1 n2 n3 n4 n5")
                 .lost("n5")
                 .drain("n4");
-        assertThat(world.planned()).containsExactly(PlannedMove.remove(PartitionId.META, id("n5"), Cause.REPAIR));
+        assertThat(world.planned()).containsExactly(PlannedMove.remove(PartitionId.META, id("n5"), MOVE_CAUSE_REPAIR));
         world.settle();
         assertThat(meta(world)).containsExactly(id("n1"), id("n2"), id("n3"));
     }
@@ -490,7 +493,7 @@ class PlannerTest {
                 .balance("_meta");
         world.settle();
         assertThat(meta(world)).contains(id("n4"), id("n5")).hasSize(3).doesNotContain(id("n6"));
-        assertThat(world.done).extracting(PlannedMove::cause).containsExactly(Cause.ZONE, Cause.ZONE);
+        assertThat(world.done).extracting(PlannedMove::cause).containsExactly(MOVE_CAUSE_ZONE, MOVE_CAUSE_ZONE);
     }
 
     private static SortedSet<String> tables(String... names) {

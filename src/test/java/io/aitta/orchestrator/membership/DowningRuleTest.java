@@ -106,7 +106,7 @@ class DowningRuleTest {
                                 NodeInfo.unregistered(new NodeId("n" + i), "i", "host", 7400 + i, 7401, 7402, "z", 1))
                         .toList(),
                 Map.of(
-                        new TableInfo(PartitionId.META.table(), Epoch.ZERO, 1, 3, true),
+                        new TableInfo(PartitionId.META.table(), Epoch.ZERO, 1, 3),
                         List.of(PartitionInfo.bootstrapped(
                                 PartitionId.META, nodes(meta).toList()))));
     }

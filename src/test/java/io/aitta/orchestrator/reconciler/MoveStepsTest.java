@@ -3,22 +3,28 @@ package io.aitta.orchestrator.reconciler;
 import static io.aitta.orchestrator.reconciler.Groups.TERM;
 import static io.aitta.orchestrator.reconciler.Groups.group;
 import static io.aitta.orchestrator.reconciler.Groups.some;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_ZONE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.reconciler.MoveSteps.Next;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.Move.Cause;
+import io.aitta.orchestrator.topology.Move.Outcome;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo.Role;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
+import io.aitta.proto.v1.MoveCause;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,10 +34,10 @@ import org.junit.jupiter.api.Test;
 
 class MoveStepsTest {
     private static final PartitionId P = new PartitionId("t", 1, 0);
-    private static final Move REPLACE = move(some("n4"), some("n1"), Role.VOTER, Cause.BALANCE);
-    private static final Move ADD = move(some("n4"), Optional.empty(), Role.VOTER, Cause.FILL);
-    private static final Move ADD_LEARNER = move(some("n4"), Optional.empty(), Role.LEARNER, Cause.FILL);
-    private static final Move REMOVE = move(Optional.empty(), some("n3"), Role.VOTER, Cause.EXCESS);
+    private static final Move REPLACE = move(some("n4"), some("n1"), Role.VOTER, MOVE_CAUSE_BALANCE);
+    private static final Move ADD = move(some("n4"), Optional.empty(), Role.VOTER, MOVE_CAUSE_FILL);
+    private static final Move ADD_LEARNER = move(some("n4"), Optional.empty(), Role.LEARNER, MOVE_CAUSE_FILL);
+    private static final Move REMOVE = move(Optional.empty(), some("n3"), Role.VOTER, MOVE_CAUSE_EXCESS);
 
     @Nested
     class Forward {
@@ -42,14 +48,14 @@ class MoveStepsTest {
 
         @Test
         void theMoveOfALearnerEndsOnceTheOldOneIsOutEvenIfTheNewOneIsLost() {
-            var move = move(some("n5"), some("n4"), Role.LEARNER, Cause.MANUAL);
+            var move = move(some("n5"), some("n4"), Role.LEARNER, MOVE_CAUSE_MANUAL);
             assertThat(next(move, group(P, "n1", "n2", "n3").learners("n5").unreachable("n5")))
                     .isInstanceOf(Next.End.class);
         }
 
         @Test
         void aVoterStaysWhileTheOthersWouldHaveNoMajorityWithData() {
-            var manual = move(Optional.empty(), some("n3"), Role.VOTER, Cause.MANUAL);
+            var manual = move(Optional.empty(), some("n3"), Role.VOTER, MOVE_CAUSE_MANUAL);
             assertThat(next(REMOVE, group(P, "n1", "n2", "n3").needsSnapshot("n2")))
                     .isInstanceOf(Next.Wait.class);
             assertThat(next(manual, group(P, "n1", "n2", "n3").needsSnapshot("n2")))
@@ -141,7 +147,7 @@ class MoveStepsTest {
             assertThat(next(ADD_LEARNER, group(P, "n1").learners("n4").needsSnapshot("n4")))
                     .isEqualTo(new Next.Wait("receiving a snapshot"));
             assertThat(next(ADD_LEARNER, group(P, "n1").learners("n4"))).isEqualTo(end(Outcome.DONE));
-            var replace = move(some("n4"), some("n5"), Role.LEARNER, Cause.ZONE);
+            var replace = move(some("n4"), some("n5"), Role.LEARNER, MOVE_CAUSE_ZONE);
             assertThat(next(replace, group(P, "n1", "n2").learners("n4", "n5"))).isEqualTo(remove("n1", "n5"));
             assertThat(next(replace, group(P, "n1", "n2").learners("n4"))).isEqualTo(end(Outcome.DONE));
         }
@@ -150,15 +156,15 @@ class MoveStepsTest {
         void aSurplusReplicaStaysWhileAnotherIsUnreachableUnlessItsRemovalIsManual() {
             var oneAway = group(P, "n1", "n2", "n3", "n4", "n5").unreachable("n2");
             assertThat(next(REMOVE, oneAway)).isInstanceOf(Next.Wait.class);
-            assertThat(next(move(Optional.empty(), some("n3"), Role.VOTER, Cause.MANUAL), oneAway))
+            assertThat(next(move(Optional.empty(), some("n3"), Role.VOTER, MOVE_CAUSE_MANUAL), oneAway))
                     .isEqualTo(remove("n1", "n3"));
-            assertThat(next(move(Optional.empty(), some("n2"), Role.VOTER, Cause.EXCESS), oneAway))
+            assertThat(next(move(Optional.empty(), some("n2"), Role.VOTER, MOVE_CAUSE_EXCESS), oneAway))
                     .isEqualTo(remove("n1", "n2"));
         }
 
         @Test
         void theLastVoterIsNeverRemoved() {
-            var last = move(Optional.empty(), some("n1"), Role.VOTER, Cause.MANUAL);
+            var last = move(Optional.empty(), some("n1"), Role.VOTER, MOVE_CAUSE_MANUAL);
             Next next = next(last, group(P, "n1").learners("n2"));
             assertThat(next).isInstanceOfSatisfying(Next.End.class, over -> assertThat(
                             over.end().outcome())
@@ -233,7 +239,7 @@ class MoveStepsTest {
             assertThat(allowed(topology(Optional.empty(), "n1", "n2", "n3", "n4")))
                     .isEmpty();
             assertThat(allowed(topology(
-                            Optional.of(move(some("n1"), some("n4"), Role.VOTER, Cause.BALANCE)),
+                            Optional.of(move(some("n1"), some("n4"), Role.VOTER, MOVE_CAUSE_BALANCE)),
                             "n1",
                             "n2",
                             "n3",
@@ -280,7 +286,7 @@ class MoveStepsTest {
         var nodes = Stream.of("n1", "n2", "n3", "n4")
                 .map(node -> NodeInfo.unregistered(id(node), "i-" + node, "h", 1, 2, 3, "z", 1))
                 .toList();
-        var table = new TableInfo("t", new Epoch(1), 1, 3, false);
+        var table = new TableInfo("t", new Epoch(1), 1, 3);
         return new Topology(new Epoch(5), "c", nodes, Map.of(table, List.of(partition)), moves, List.of());
     }
 
@@ -288,8 +294,8 @@ class MoveStepsTest {
         return MoveSteps.next(move, group.report());
     }
 
-    private static Move move(Optional<NodeId> to, Optional<NodeId> from, Role role, Cause cause) {
-        return new Move(1, P, to, from, role, cause, false, 0);
+    private static Move move(Optional<NodeId> to, Optional<NodeId> from, Role role, MoveCause cause) {
+        return Move.begun(1, new PlannedMove(P, to, from, role, cause), 0);
     }
 
     private static Next addLearner(String primary, String node) {

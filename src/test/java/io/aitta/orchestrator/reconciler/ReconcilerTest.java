@@ -4,6 +4,10 @@ import static io.aitta.orchestrator.reconciler.Groups.TERM;
 import static io.aitta.orchestrator.reconciler.Groups.group;
 import static io.aitta.orchestrator.reconciler.Groups.ids;
 import static io.aitta.orchestrator.reconciler.Groups.some;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
@@ -14,13 +18,10 @@ import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.reconciler.Reconciler.Actions;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove;
-import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.Move.Cause;
+import io.aitta.orchestrator.topology.Move.Outcome;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
@@ -28,7 +29,6 @@ import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo.Role;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.AbortMove;
@@ -36,6 +36,7 @@ import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.EndMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
+import io.aitta.proto.v1.MoveCause;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -45,7 +46,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -81,19 +82,19 @@ class ReconcilerTest {
 
     @Test
     void aPlannedMoveIsBegunForTheEpochItWasPlannedIn() {
-        plan(replace(0, "n1", "n4", Cause.DRAIN));
+        plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
         assertThat(decide().writes())
-                .containsExactly(new BeginMoves(new Epoch(10), List.of(replace(0, "n1", "n4", Cause.DRAIN)), 42));
+                .containsExactly(new BeginMoves(new Epoch(10), List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)), 42));
     }
 
     @Test
     void noMoreMovesAreBegunThanTheClusterAndEachNodeMayHave() {
         plan(
-                replace(0, "n1", "n4", Cause.DRAIN),
-                replace(1, "n1", "n4", Cause.DRAIN),
-                replace(2, "n1", "n5", Cause.DRAIN),
-                replace(3, "n2", "n5", Cause.DRAIN),
-                replace(4, "n2", "n5", Cause.DRAIN));
+                replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
+                replace(1, "n1", "n4", MOVE_CAUSE_DRAIN),
+                replace(2, "n1", "n5", MOVE_CAUSE_DRAIN),
+                replace(3, "n2", "n5", MOVE_CAUSE_DRAIN),
+                replace(4, "n2", "n5", MOVE_CAUSE_DRAIN));
         Actions actions = decide();
         assertThat(begun(actions))
                 .extracting(move -> move.partition().partition())
@@ -108,30 +109,30 @@ class ReconcilerTest {
     void balancingWaitsForRepairs() {
         kill("n3");
         plan(
-                replace(0, "n3", "n4", Cause.REPAIR),
-                replace(1, "n3", "n4", Cause.REPAIR),
-                replace(2, "n3", "n4", Cause.REPAIR),
-                replace(3, "n1", "n5", Cause.BALANCE));
+                replace(0, "n3", "n4", MOVE_CAUSE_REPAIR),
+                replace(1, "n3", "n4", MOVE_CAUSE_REPAIR),
+                replace(2, "n3", "n4", MOVE_CAUSE_REPAIR),
+                replace(3, "n1", "n5", MOVE_CAUSE_BALANCE));
         begin(begun(decide()));
-        assertThat(moves.inProgress()).extracting(Move::cause).containsExactly(Cause.REPAIR, Cause.REPAIR);
+        assertThat(moves.inProgress()).extracting(Move::cause).containsExactly(MOVE_CAUSE_REPAIR, MOVE_CAUSE_REPAIR);
         assertThat(begun(decide()))
                 .as("n4 has two already, and balancing waits")
                 .isEmpty();
         end(0);
         begin(begun(decide()));
-        assertThat(begun(decide())).extracting(PlannedMove::cause).containsExactly(Cause.BALANCE);
+        assertThat(begun(decide())).extracting(PlannedMove::cause).containsExactly(MOVE_CAUSE_BALANCE);
     }
 
     @Test
     void nothingIsBegunInAGroupWithoutMajorityNorDoesWhatIsInProgressThereBlockOthers() {
         begin(List.of(
-                replace(0, "n1", "n4", Cause.DRAIN),
-                replace(1, "n1", "n4", Cause.DRAIN),
-                replace(2, "n1", "n5", Cause.DRAIN)));
+                replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
+                replace(1, "n1", "n4", MOVE_CAUSE_DRAIN),
+                replace(2, "n1", "n5", MOVE_CAUSE_DRAIN)));
         partitions.set(3, partition(3, "n4", "n5"));
         kill("n2");
         kill("n3");
-        plan(replace(3, "n4", "n1", Cause.DRAIN), replace(4, "n2", "n4", Cause.REPAIR));
+        plan(replace(3, "n4", "n1", MOVE_CAUSE_DRAIN), replace(4, "n2", "n4", MOVE_CAUSE_REPAIR));
         assertThat(begun(decide()))
                 .extracting(move -> move.partition().partition())
                 .containsExactly(3);
@@ -140,14 +141,14 @@ class ReconcilerTest {
     @Test
     void aNodeThatWasDeclaredLostAndIsBackCountsForTheMajority() {
         partitions.set(0, partition(0, "n1", "n2"));
-        override("n2", NodeOverrides.NONE.declaredLost());
-        plan(replace(0, "n2", "n4", Cause.REPAIR));
+        override("n2", node -> node.declaredLost());
+        plan(replace(0, "n2", "n4", MOVE_CAUSE_REPAIR));
         assertThat(begun(decide())).hasSize(1);
     }
 
     @Test
     void aSurplusReplicaStaysWhileAnotherIsUnreachable() {
-        plan(PlannedMove.remove(id(0), new NodeId("n1"), Cause.EXCESS));
+        plan(PlannedMove.remove(id(0), new NodeId("n1"), MOVE_CAUSE_EXCESS));
         kill("n2");
         assertThat(begun(decide())).isEmpty();
         revive("n2");
@@ -157,9 +158,9 @@ class ReconcilerTest {
     @Test
     void itReplansOnlyWhenTheInputsOfThePlanHaveChanged() {
         plan(
-                replace(0, "n1", "n4", Cause.DRAIN),
-                replace(1, "n1", "n4", Cause.DRAIN),
-                replace(2, "n1", "n4", Cause.DRAIN));
+                replace(0, "n1", "n4", MOVE_CAUSE_DRAIN),
+                replace(1, "n1", "n4", MOVE_CAUSE_DRAIN),
+                replace(2, "n1", "n4", MOVE_CAUSE_DRAIN));
         begin(begun(decide()));
         epoch++;
         decide();
@@ -180,9 +181,9 @@ class ReconcilerTest {
     @Test
     void aMoveThatWaitsForANodeDoesNotDelayTheNextStepsOfOthers() {
         kill("n3");
-        plan(replace(0, "n1", "n4", Cause.DRAIN), PlannedMove.remove(id(1), node("n1"), Cause.EXCESS));
+        plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN), PlannedMove.remove(id(1), node("n1"), MOVE_CAUSE_EXCESS));
         begin(begun(decide()));
-        plan(PlannedMove.remove(id(1), node("n1"), Cause.EXCESS));
+        plan(PlannedMove.remove(id(1), node("n1"), MOVE_CAUSE_EXCESS));
         assertThat(begun(decide())).as("n3 is away, so n1 keeps its replica").isEmpty();
         int before = plannings;
         end(0);
@@ -196,7 +197,7 @@ class ReconcilerTest {
 
     @Test
     void aMoveIsDrivenStepByStepAndPromotedInTheTopologyBeforeAnybodyGoes() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         assertThat(decide().watch()).contains(id(0));
         report(group(id(0), "n1", "n2", "n3"));
         assertThat(decide().commands())
@@ -220,7 +221,7 @@ class ReconcilerTest {
 
     @Test
     void aCommandIsResentOnlyAfterADelay() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3"));
         assertThat(decide().commands()).hasSize(1);
         assertThat(decide().commands()).isEmpty();
@@ -230,7 +231,7 @@ class ReconcilerTest {
 
     @Test
     void aReportOfANodeThatDoesNotKnowTheMoveYetIsIgnored() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").atEpoch(new Epoch(epoch - 1)));
         assertThat(decide().commands()).isEmpty();
         report(group(id(0), "n1", "n2", "n3").atEpoch(new Epoch(epoch)));
@@ -244,14 +245,14 @@ class ReconcilerTest {
     @Test
     void aReportOfAnEarlierTermThanTheTopologyKnowsIsIgnored() {
         partitions.set(0, partitions.get(0).withPrimary(new Primary(TERM.next(), node("n2"))));
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3"));
         assertThat(decide().commands()).isEmpty();
     }
 
     @Test
     void writesAreThrottledWhenALearnerWithItsSnapshotDoesNotCatchUp() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4").needsSnapshot("n4"));
         decide();
         now += 100 * S;
@@ -269,7 +270,7 @@ class ReconcilerTest {
 
     @Test
     void writesAreNotThrottledForALearnerThatMakesNoProgress() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4").lagging("n4"));
         decide();
         now += 5 * S;
@@ -280,7 +281,7 @@ class ReconcilerTest {
 
     @Test
     void aLearnerWhoseDiskFillsUpIsRemovedInsteadOfPromoted() {
-        begin(List.of(replace(0, "n1", "n4", Cause.BALANCE)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_BALANCE)));
         report(group(id(0), "n1", "n2", "n3").learners("n4"));
         capacity = new DiskCapacity(Map.of(node("n4"), -1L), Map.of());
         Actions full = decide();
@@ -295,28 +296,28 @@ class ReconcilerTest {
 
     @Test
     void aPlannedMoveBeginsOnlyIfItStillFits() {
-        plan(replace(0, "n1", "n4", Cause.DRAIN), replace(1, "n1", "n4", Cause.DRAIN));
+        plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN), replace(1, "n1", "n4", MOVE_CAUSE_DRAIN));
         capacity = new DiskCapacity(Map.of(node("n4"), 150L), Map.of(id(0), 100L, id(1), 100L));
-        assertThat(begun(decide())).containsExactly(replace(0, "n1", "n4", Cause.DRAIN));
+        assertThat(begun(decide())).containsExactly(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
     }
 
     @Test
     void whileDiskSpaceIsShortItPlansAgainFromTimeToTime() {
         IntStream.range(0, 6).forEach(number -> report(group(id(number), "n1", "n2", "n3")));
-        var shortages = List.of(new SpaceShortage(Cause.DRAIN, node("n4"), 1, 100));
+        var shortages = List.of(new SpaceShortage(MOVE_CAUSE_DRAIN, node("n4"), 1, 100));
         plan = new Planner.Plan(List.of(), List.of(), Set.of(), shortages);
         decide();
         Actions waiting = decide();
         assertThat(waiting.shortages()).isEqualTo(shortages);
         assertThat(waiting.wakeAtNanos()).isEqualTo(now + Reconciler.TURN_NANOS);
-        plan(replace(0, "n1", "n4", Cause.DRAIN));
+        plan(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN));
         now = waiting.wakeAtNanos();
         assertThat(begun(decide())).hasSize(1);
     }
 
     @Test
     void aMoveWhoseTargetIsAwayForLongIsCancelledAndSaysWhy() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4").unreachable("n4"));
         kill("n4");
         decide();
@@ -334,7 +335,7 @@ class ReconcilerTest {
 
     @Test
     void aMoveFinishesOnlyTogetherWithAReportOfItsTerm() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         var bootstrapped = PartitionInfo.bootstrapped(id(0), ids("n1", "n2", "n3"));
         partitions.set(0, bootstrapped.with(ReplicaInfo.learner(node("n4"))).withRole(ReplicaInfo.voter(node("n4"))));
         report(group(id(0), "n2", "n3", "n4"));
@@ -347,7 +348,7 @@ class ReconcilerTest {
 
     @Test
     void aMoveIsKeptWhenItsSourceOrThePrimaryIsAway() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         kill("n1");
         decide();
         now += 10_000 * S;
@@ -356,7 +357,7 @@ class ReconcilerTest {
 
     @Test
     void aMoveThatHasGoneTooFarIsNotCancelledAlthoughItsTargetIsAway() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         promote(0, "n4");
         report(group(id(0), "n2", "n3", "n4").unreachable("n4"));
         kill("n4");
@@ -367,7 +368,7 @@ class ReconcilerTest {
 
     @Test
     void anotherReconcilerContinuesWhereTheFirstOneStopped() {
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4"));
         decide();
         reconciler = reconciler(SETTINGS);
@@ -421,8 +422,8 @@ class ReconcilerTest {
     @Test
     void aDrainingNodeTransfersItsPrimariesAtOnceEvenWhileTheirReplicasMove() {
         led("n1", 0, 1);
-        override("n1", NodeOverrides.NONE.drained(Optional.empty()));
-        begin(List.of(replace(0, "n1", "n4", Cause.DRAIN)));
+        override("n1", node -> node.drained(Optional.empty()));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_DRAIN)));
         report(group(id(0), "n1", "n2", "n3").learners("n4").needsSnapshot("n4"));
         assertThat(decide().commands()).containsExactly(transfer(0, "n1", "n2"), transfer(1, "n1", "n2"));
     }
@@ -447,7 +448,7 @@ class ReconcilerTest {
 
     @Test
     void aReplicaThatIsNotAVoterYetDoesNotDelayThePreferencesOfOthers() {
-        begin(List.of(replace(0, "n1", "n4", Cause.BALANCE)));
+        begin(List.of(replace(0, "n1", "n4", MOVE_CAUSE_BALANCE)));
         var possible = new Preference(id(1), node("n2"));
         plan = new Planner.Plan(List.of(), List.of(new Preference(id(0), node("n4")), possible), Set.of());
         assertThat(decide().writes()).containsExactly(new TopologyCommand.PreferPrimaries(List.of(possible)));
@@ -458,7 +459,7 @@ class ReconcilerTest {
     @Test
     void aTableIsBalancedWhenNothingIsPlannedAndNothingInProgress() {
         balanceDue = true;
-        plan(replace(0, "n1", "n4", Cause.BALANCE));
+        plan(replace(0, "n1", "n4", MOVE_CAUSE_BALANCE));
         begin(begun(decide()));
         plan();
         assertThat(decide().writes()).isEmpty();
@@ -480,7 +481,7 @@ class ReconcilerTest {
         decide();
         nodes.put(node("n6"), NodeInfo.unregistered(node("n6"), "i-n6", "h", 1, 2, 3, "z", 1));
         up.add(node("n6"));
-        plan(replace(0, "n1", "n6", Cause.BALANCE));
+        plan(replace(0, "n1", "n6", MOVE_CAUSE_BALANCE));
         balanceDue = true;
         epoch++;
         assertThat(decide().writes()).contains(new TopologyCommand.ReportBalanced(new Epoch(epoch), List.of("t")));
@@ -510,8 +511,8 @@ class ReconcilerTest {
 
     @Test
     void aNodeThatHoldsReplicasOrTakesNoneStartsNoRebalanceAfterARestart() {
-        override("n4", NodeOverrides.NONE.withWeight(0));
-        override("n5", NodeOverrides.NONE.drained(Optional.empty()));
+        override("n4", node -> node.withWeight(0));
+        override("n5", node -> node.drained(Optional.empty()));
         List.of("n3", "n4", "n5").forEach(this::kill);
         decide();
         now += S;
@@ -529,10 +530,10 @@ class ReconcilerTest {
     @Test
     void aNodeThatWasDeclaredLostIsRemovedWhenItHoldsNothing() {
         kill("n5");
-        override("n5", NodeOverrides.NONE.declaredLost());
+        override("n5", node -> node.declaredLost());
         assertThat(decide().writes()).containsExactly(new ByAdmin(new AdminCommand.RemoveNode(node("n5"), true), up));
         kill("n3");
-        override("n3", NodeOverrides.NONE.declaredLost());
+        override("n3", node -> node.declaredLost());
         assertThat(decide().writes()).doesNotContain(new ByAdmin(new AdminCommand.RemoveNode(node("n3"), true), up));
     }
 
@@ -579,7 +580,7 @@ class ReconcilerTest {
     void aReplicaThatIsNoMemberIsTakenOutOfTheTopology() {
         decide();
         report(group(id(0), "n1", "n2"));
-        assertThat(begun(decide())).containsExactly(PlannedMove.remove(id(0), node("n3"), Cause.REPAIR));
+        assertThat(begun(decide())).containsExactly(PlannedMove.remove(id(0), node("n3"), MOVE_CAUSE_REPAIR));
     }
 
     @Test
@@ -603,8 +604,7 @@ class ReconcilerTest {
     }
 
     private Actions decide() {
-        var table = new TableInfo(
-                "t", new Epoch(1), partitions.size(), 3, false, TableOptions.DEFAULT, new TreeMap<>(), balanceDue);
+        var table = new TableInfo("t", new Epoch(1), partitions.size(), 3).withBalanceDue(balanceDue);
         var topology = new Topology(new Epoch(epoch), "c", nodes.values(), Map.of(table, partitions), moves, List.of());
         return reconciler.decide(topology, up, unhealthy, capacity, reports, now, 42);
     }
@@ -625,7 +625,7 @@ class ReconcilerTest {
         var inProgress = new ArrayList<>(moves.inProgress());
         long begun = moves.begun();
         for (PlannedMove one : planned) {
-            inProgress.add(new Move(++begun, one.partition(), one.to(), one.from(), one.role(), one.cause(), false, 0));
+            inProgress.add(Move.begun(++begun, one, 0));
             int number = one.partition().partition();
             one.to()
                     .ifPresent(
@@ -647,10 +647,7 @@ class ReconcilerTest {
         promote(number, over.to().orElseThrow().value());
         partitions.set(number, partitions.get(number).without(over.from().orElseThrow()));
         moves = new Moves(
-                moves.begun(),
-                inProgress,
-                List.of(new FinishedMove(over, Outcome.DONE, "", 0)),
-                moves.balancingPaused());
+                moves.begun(), inProgress, List.of(over.finished(Outcome.DONE, "", 0)), moves.balancingPaused());
     }
 
     private void cancel(long move) {
@@ -661,8 +658,8 @@ class ReconcilerTest {
         epoch++;
     }
 
-    private void override(String node, NodeOverrides overrides) {
-        nodes.computeIfPresent(node(node), (id, info) -> info.withOverrides(overrides));
+    private void override(String node, UnaryOperator<NodeInfo> change) {
+        nodes.computeIfPresent(node(node), (id, info) -> change.apply(info));
         epoch++;
     }
 
@@ -692,7 +689,7 @@ class ReconcilerTest {
         return new ReplicaCommand.Transfer(id(number), node(from), TERM, node(to));
     }
 
-    private static PlannedMove replace(int number, String from, String to, Cause cause) {
+    private static PlannedMove replace(int number, String from, String to, MoveCause cause) {
         return new PlannedMove(id(number), some(to), some(from), Role.VOTER, cause);
     }
 

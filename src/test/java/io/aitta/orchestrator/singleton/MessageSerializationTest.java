@@ -1,5 +1,7 @@
 package io.aitta.orchestrator.singleton;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
+
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -7,18 +9,17 @@ import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.membership.SeedElection;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.OptionalLong;
 import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.apache.pekko.actor.testkit.typed.javadsl.SerializationTestKit;
 import org.junit.jupiter.api.AfterAll;
@@ -47,14 +48,20 @@ class MessageSerializationTest {
         survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), registrar));
         survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), registrar));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.CreateTable("t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.DEFAULT),
+                new AdminCommand.CreateTable(
+                        "t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.getDefaultInstance()),
                 requester));
         survives(new OrchestratorMessage.Change(
                 new AdminCommand.AlterTable(
-                        "t", OptionalLong.of(5), Optional.of(TableOptions.Consistency.SESSION), OptionalInt.empty()),
+                        "t",
+                        TableOptions.newBuilder()
+                                .setDefaultTimeToLiveMillis(5)
+                                .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+                                .build()),
                 requester));
         survives(new OrchestratorMessage.Change(
-                new AdminCommand.CreateTable("t", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT),
+                new AdminCommand.CreateTable(
+                        "t", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                 requester));
         survives(new OrchestratorMessage.Change(new AdminCommand.DropTable("t"), requester));
         survives(new OrchestratorMessage.ReportPrimaries(
@@ -74,7 +81,7 @@ class MessageSerializationTest {
         survives(new OrchestratorReply.Done(4, 2));
         survives(new OrchestratorReply.Rejected(ErrorReason.STALE_EPOCH, "sentence"));
         survives(new OrchestratorReply.Unknown("sentence"));
-        var shortage = new SpaceShortage(Move.Cause.DRAIN, new NodeId("n1"), 2, 100);
+        var shortage = new SpaceShortage(MOVE_CAUSE_DRAIN, new NodeId("n1"), 2, 100);
         survives(new OrchestratorReply.Status(OptionalInt.of(1), List.of(shortage)));
         survives(new NodeAgents.DiskUsage(-1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7))));
         survives(new RegistrarMessage.Welcome(cluster()));

@@ -10,8 +10,8 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.time.Duration;
 import java.util.List;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 class OrchestratorClientTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final TableInfo TABLE = new TableInfo("t", new Epoch(2), 3, 1, false);
+    private static final TableInfo TABLE = new TableInfo("t", new Epoch(2), 3, 1);
 
     private final TopologyView view = new TopologyView(Topology.EMPTY, "");
     private final TestProbe<OrchestratorMessage> orchestrator = KIT.createTestProbe();
@@ -60,7 +60,8 @@ class OrchestratorClientTest {
 
     /** Submits the command to create the table. The orchestrator replies at once that it is in epoch 2. */
     private CompletableFuture<OrchestratorReply> create(Duration limit) {
-        var command = new AdminCommand.CreateTable("t", OptionalInt.of(3), OptionalInt.of(1), TableOptions.DEFAULT);
+        var command = new AdminCommand.CreateTable(
+                "t", OptionalInt.of(3), OptionalInt.of(1), TableOptions.getDefaultInstance());
         var created =
                 client.submit(command, System.nanoTime() + limit.toNanos()).toCompletableFuture();
         orchestrator.expectMessageClass(Change.class).request().replyTo().tell(new Done(2, 0));

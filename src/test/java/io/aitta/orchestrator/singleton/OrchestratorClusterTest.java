@@ -18,9 +18,9 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.TopologyHistory;
 import io.aitta.raft.Term;
 import java.io.IOException;
@@ -80,7 +80,8 @@ class OrchestratorClusterTest {
         assertThat(n2.view.current()).isEqualTo(n1.view.current());
 
         var created = n2.client.submit(
-                new AdminCommand.CreateTable("users", OptionalInt.of(4), DEFAULT, TableOptions.DEFAULT), deadline());
+                new AdminCommand.CreateTable("users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
+                deadline());
         await(() -> assertThat(n2.view.current().table("users")).isPresent());
         for (var partition : n2.view.current().partitionsOf("users")) {
             n2.client.reportPrimary(partition.id(), new Term(1), partition.preferredPrimary());
@@ -89,7 +90,8 @@ class OrchestratorClusterTest {
         await(() -> assertThat(n1.view.current().partitionsOf("users"))
                 .allMatch(partition -> partition.primary().isPresent()));
         assertThat(get(n1.client.submit(
-                        new AdminCommand.CreateTable("users", OptionalInt.of(4), DEFAULT, TableOptions.DEFAULT),
+                        new AdminCommand.CreateTable(
+                                "users", OptionalInt.of(4), DEFAULT, TableOptions.getDefaultInstance()),
                         deadline())))
                 .isInstanceOfSatisfying(OrchestratorReply.Rejected.class, rejected -> assertThat(rejected.reason())
                         .isEqualTo(ErrorReason.TABLE_EXISTS));
@@ -246,7 +248,8 @@ class OrchestratorClusterTest {
         join(again);
         meta.setDown(false);
         assertThat(get(again.client.submit(
-                        new AdminCommand.CreateTable("t", OptionalInt.of(1), DEFAULT, TableOptions.DEFAULT),
+                        new AdminCommand.CreateTable(
+                                "t", OptionalInt.of(1), DEFAULT, TableOptions.getDefaultInstance()),
                         System.nanoTime() + TimeUnit.SECONDS.toNanos(6))))
                 .isEqualTo(new OrchestratorReply.Done(3, 1));
         await(() -> assertThat(again.welcomes).last().satisfies(known -> {

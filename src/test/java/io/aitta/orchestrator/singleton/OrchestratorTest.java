@@ -27,12 +27,12 @@ import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
@@ -231,7 +231,8 @@ class OrchestratorTest {
         var moved = NodeInfo.unregistered(new NodeId("n1"), "i-n1", "elsewhere", 1, 2, 3, "z", 1);
         orchestrator.tell(new Hello(moved, "pekko://aitta@elsewhere:9999", Optional.of(cluster), registrar.getRef()));
         nextWelcomeOf(cluster);
-        assertThat(awaitEpoch(2).node(new NodeId("n1")).orElseThrow().host()).isEqualTo("elsewhere");
+        assertThat(awaitEpoch(2).node(new NodeId("n1")).orElseThrow().message().getGrpcEndpoint())
+                .startsWith("elsewhere:");
     }
 
     @Test
@@ -891,7 +892,8 @@ class OrchestratorTest {
 
     private Change create(String name, int partitions, OptionalInt replicas, long millis) {
         return new Change(
-                new AdminCommand.CreateTable(name, OptionalInt.of(partitions), replicas, TableOptions.DEFAULT),
+                new AdminCommand.CreateTable(
+                        name, OptionalInt.of(partitions), replicas, TableOptions.getDefaultInstance()),
                 requestInfo(millis));
     }
 

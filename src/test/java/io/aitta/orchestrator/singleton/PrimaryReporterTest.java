@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 class PrimaryReporterTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final TableInfo TABLE = new TableInfo("t", new Epoch(1), 2, 1, false);
+    private static final TableInfo TABLE = new TableInfo("t", new Epoch(1), 2, 1);
 
     private final TopologyView view = new TopologyView(Topology.EMPTY, "");
     private final TestProbe<OrchestratorMessage> orchestrator = KIT.createTestProbe();

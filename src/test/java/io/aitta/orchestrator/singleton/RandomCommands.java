@@ -4,7 +4,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
@@ -12,9 +11,10 @@ import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,10 +74,13 @@ final class RandomCommands {
                         "t" + random.nextInt(3),
                         OptionalInt.of(random.nextInt(4)),
                         random.nextBoolean() ? OptionalInt.of(random.nextInt(9)) : OptionalInt.empty(),
-                        TableOptions.DEFAULT);
+                        TableOptions.getDefaultInstance());
             case 1 ->
                 new AdminCommand.AlterTable(
-                        table(), OptionalLong.of(random.nextInt(5)), Optional.empty(), OptionalInt.empty());
+                        table(),
+                        TableOptions.newBuilder()
+                                .setDefaultTimeToLiveMillis(random.nextInt(5))
+                                .build());
             case 2 -> new AdminCommand.DropTable("t" + random.nextInt(3));
             case 3 -> new AdminCommand.SetNodeWeight(node(), random.nextInt(5) - 1);
             case 4 ->
@@ -160,7 +163,7 @@ final class RandomCommands {
                 perhaps(this::node),
                 perhaps(this::node),
                 random.nextInt(3) == 0 ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER,
-                Move.Cause.values()[random.nextInt(Move.Cause.values().length)]);
+                MoveCause.forNumber(1 + random.nextInt(MoveCause.MOVE_CAUSE_BALANCE_VALUE)));
     }
 
     private Preference preference() {
@@ -183,10 +186,10 @@ final class RandomCommands {
     }
 
     private TopologyCommand.MoveEnd end() {
-        var outcomes = FinishedMove.Outcome.values();
+        var outcomes = Move.Outcome.values();
         return new TopologyCommand.MoveEnd(
                 move(),
-                random.nextBoolean() ? FinishedMove.Outcome.DONE : outcomes[random.nextInt(outcomes.length)],
+                random.nextBoolean() ? Move.Outcome.DONE : outcomes[random.nextInt(outcomes.length)],
                 random.nextBoolean() ? "" : "why");
     }
 

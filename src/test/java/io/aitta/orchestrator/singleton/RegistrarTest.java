@@ -183,7 +183,7 @@ class RegistrarTest {
     }
 
     private static TableInfo metaTable() {
-        return new TableInfo(PartitionId.META.table(), Epoch.ZERO, 1, 3, true);
+        return new TableInfo(PartitionId.META.table(), Epoch.ZERO, 1, 3);
     }
 
     private static MetaMember member(String node, boolean initialVoter) {

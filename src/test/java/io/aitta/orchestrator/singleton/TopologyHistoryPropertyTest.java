@@ -6,12 +6,13 @@ import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.topology.TopologyCodec;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.Topologies;
 import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.proto.v1.TableOptions;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -90,10 +91,10 @@ class TopologyHistoryPropertyTest {
             assertThat(partition.initialVoters()).allMatch(partition::isHeldBy);
         }
         for (NodeInfo node : topology.nodes()) {
-            node.overrides().replacedBy().ifPresent(replacement -> assertThat(topology.node(replacement))
+            node.replacedBy().ifPresent(replacement -> assertThat(topology.node(replacement))
                     .isPresent());
             assertThat(topology.removed())
-                    .noneMatch(removed -> removed.incarnation().equals(node.incarnation()));
+                    .noneMatch(removed -> removed.getIncarnation().equals(node.incarnation()));
         }
         assertThat(topology.nodes()).isNotEmpty();
         assertThat(topology.table("_meta")).isPresent();
@@ -106,7 +107,8 @@ class TopologyHistoryPropertyTest {
             nodes.add(NodeInfo.unregistered(new NodeId("n" + number), "i-n" + number + "0", "h", 1, 2, 3, "a", 1));
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
-        var first = new AdminCommand.CreateTable("t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
+        var first = new AdminCommand.CreateTable(
+                "t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance());
         var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULTS);
         return Topologies.after(Topology.EMPTY, found);
     }

@@ -1,5 +1,6 @@
 package io.aitta.partition.agent;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,6 +15,7 @@ import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -42,7 +44,7 @@ class NodeAgentsTest {
     private static final NodeId N1 = Statuses.N1;
     private static final NodeId N2 = Statuses.N2;
     private static final NodeId N9 = new NodeId("n9");
-    private static final TableInfo TABLE = new TableInfo("t", new Epoch(3), 3, 1, false);
+    private static final TableInfo TABLE = new TableInfo("t", new Epoch(3), 3, 1);
     /** Bootstrapped by n2 alone. */
     private static final PartitionId P = TABLE.partition(0);
     /** Bootstrapped by n1 alone. */
@@ -200,8 +202,8 @@ class NodeAgentsTest {
     @Test
     void aReplicaIsMovedByCommands() {
         n2.write(P, "k", new byte[] {7});
-        var move =
-                new Move(1, P, Optional.of(N1), Optional.of(N2), ReplicaInfo.Role.VOTER, Move.Cause.MANUAL, false, 0);
+        var move = Move.begun(
+                1, new PlannedMove(P, Optional.of(N1), Optional.of(N2), ReplicaInfo.Role.VOTER, MOVE_CAUSE_MANUAL), 0);
         ASSIGNMENTS.give(P, N2, N1);
         ASSIGNMENTS.wants(topology(new Moves(1, List.of(move), List.of(), false), List.of(N2, N1)));
         n1.review();
@@ -240,9 +242,10 @@ class NodeAgentsTest {
     }
 
     private static Topology topology(Moves moves, List<NodeId> holders) {
-        var replicas = new ArrayList<ReplicaInfo>();
-        replicas.add(ReplicaInfo.voter(holders.get(0)));
-        holders.stream().skip(1).map(ReplicaInfo::learner).forEach(replicas::add);
+        var moved = PartitionInfo.bootstrapped(P, holders.subList(0, 1));
+        for (NodeId learner : holders.subList(1, holders.size())) {
+            moved = moved.with(ReplicaInfo.learner(learner));
+        }
         return new Topology(
                 new Epoch(4 + moves.begun()),
                 "c",
@@ -250,10 +253,9 @@ class NodeAgentsTest {
                 Map.of(
                         TABLE,
                         List.of(
-                                new PartitionInfo(P, replicas, List.of(N2), Optional.empty(), 0),
-                                new PartitionInfo(Q, List.of(ReplicaInfo.voter(N1)), List.of(N1), Optional.empty(), 0),
-                                new PartitionInfo(
-                                        R, List.of(ReplicaInfo.voter(N2)), List.of(N2), Optional.empty(), 0))),
+                                moved,
+                                PartitionInfo.bootstrapped(Q, List.of(N1)),
+                                PartitionInfo.bootstrapped(R, List.of(N2)))),
                 moves,
                 List.of());
     }

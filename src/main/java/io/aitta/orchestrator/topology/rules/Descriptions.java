@@ -1,13 +1,12 @@
 package io.aitta.orchestrator.topology.rules;
 
-import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
+import io.aitta.proto.v1.MoveCause;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -28,15 +27,16 @@ final class Descriptions {
                 + why(move.cause()) + ")";
     }
 
-    private static String why(Move.Cause cause) {
+    private static String why(MoveCause cause) {
         return switch (cause) {
-            case REPAIR -> "a replica was lost";
-            case MANUAL -> "manual";
-            case FILL -> "too few replicas";
-            case DRAIN -> "its node is drained";
-            case EXCESS -> "too many replicas";
-            case ZONE -> "for its zone";
-            case BALANCE -> "for the balance";
+            case MOVE_CAUSE_REPAIR -> "a replica was lost";
+            case MOVE_CAUSE_MANUAL -> "manual";
+            case MOVE_CAUSE_FILL -> "too few replicas";
+            case MOVE_CAUSE_DRAIN -> "its node is drained";
+            case MOVE_CAUSE_EXCESS -> "too many replicas";
+            case MOVE_CAUSE_ZONE -> "for its zone";
+            case MOVE_CAUSE_BALANCE -> "for the balance";
+            case MOVE_CAUSE_UNSPECIFIED, UNRECOGNIZED -> throw new IllegalArgumentException("a move without a cause");
         };
     }
 
@@ -51,20 +51,23 @@ final class Descriptions {
     }
 
     static String of(NodeInfo node) {
-        return node.id() + " (" + HostPort.of(node.host(), node.grpcPort()) + ", zone '" + node.zone() + "', weight "
+        return node.id() + " (" + node.message().getGrpcEndpoint() + ", zone '" + node.zone() + "', weight "
                 + node.weight() + ")";
     }
 
-    static String of(NodeOverrides overrides) {
+    static String overrides(NodeInfo node) {
         var words = new ArrayList<String>();
-        if (overrides.lost()) {
+        if (node.lost()) {
             words.add("declared lost");
-        } else if (overrides.draining()) {
-            words.add("drained"
-                    + overrides.replacedBy().map(to -> " to node " + to).orElse(""));
+        } else if (node.draining()) {
+            words.add("drained" + node.replacedBy().map(to -> " to node " + to).orElse(""));
         }
-        overrides.weight().ifPresent(weight -> words.add("weight " + weight));
-        overrides.zone().ifPresent(zone -> words.add("zone '" + zone + "'"));
+        if (node.record().getWeightOverridden()) {
+            words.add("weight " + node.weight());
+        }
+        if (node.record().getZoneOverridden()) {
+            words.add("zone '" + node.zone() + "'");
+        }
         return words.isEmpty() ? "all overrides removed" : String.join(", ", words);
     }
 

@@ -1,9 +1,10 @@
 package io.aitta.orchestrator.topology.rules;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.PartitionInfo;
@@ -57,7 +58,7 @@ final class MoveRules {
         var role = command.to().isPresent() && command.from().isPresent()
                 ? partition.replica(command.from().get()).orElseThrow().role()
                 : command.learner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
-        var move = new PlannedMove(partition.id(), command.to(), command.from(), role, Move.Cause.MANUAL);
+        var move = new PlannedMove(partition.id(), command.to(), command.from(), role, MOVE_CAUSE_MANUAL);
         checkNumber(partition, move);
         checkQuorum(partition, move, now.up());
 
@@ -175,15 +176,7 @@ final class MoveRules {
     }
 
     private static Move begin(TopologyBuilder next, PlannedMove plan, long nowMillis) {
-        var move = new Move(
-                next.nextMoveId(),
-                plan.partition(),
-                plan.to(),
-                plan.from(),
-                plan.role(),
-                plan.cause(),
-                false,
-                nowMillis);
+        var move = Move.begun(next.nextMoveId(), plan, nowMillis);
         next.begin(move).describe("%s", Descriptions.begun(move));
         return move;
     }
@@ -265,7 +258,7 @@ final class MoveRules {
             if (end == null) {
                 continue;
             }
-            boolean isDone = end.outcome() == FinishedMove.Outcome.DONE;
+            boolean isDone = end.outcome() == Move.Outcome.DONE;
             if (!isDone) {
                 restoreReplicasWanted(topology, next, move);
             }

@@ -5,13 +5,12 @@ import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.UnmovableReplicas;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.Rejection.Reason;
-import io.aitta.orchestrator.topology.RemovedNode;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -25,9 +24,7 @@ final class NodeRules {
 
     /** Whether the node's weight and overrides allow replicas to be placed on it. */
     static boolean takesReplicas(NodeInfo node) {
-        return node.weight() > 0
-                && !node.overrides().draining()
-                && !node.overrides().lost();
+        return node.weight() > 0 && !node.draining() && !node.lost();
     }
 
     static void checkZone(String zone) {
@@ -39,24 +36,24 @@ final class NodeRules {
 
     static TopologyBuilder register(Topology topology, TopologyCommand.RegisterNode register) {
         NodeInfo node = register.node();
-        for (RemovedNode removed : topology.removed()) {
+        for (RemovedNodeRecord removed : topology.removed()) {
             Validation.rejectIf(
-                    removed.incarnation().equals(node.incarnation()),
+                    removed.getIncarnation().equals(node.incarnation()),
                     Reason.NODE_REMOVED,
-                    "node " + removed.id() + " was removed from the cluster in epoch " + removed.removedEpoch()
+                    "node " + removed.getNode() + " was removed from the cluster in epoch " + removed.getRemovedEpoch()
                             + " and its data directory is out of date; to use it again, start it with an empty data"
                             + " directory");
         }
         NodeInfo known = topology.node(node.id()).orElse(null);
         if (known == null) {
-            var registered = node.withRegisteredEpoch(topology.epoch().next());
-            return withBalance(topology, add(topology.toBuilder(), registered), true);
+
+            return withBalance(topology, add(topology.toBuilder(), node), true);
         }
         Validation.rejectIf(
                 !known.incarnation().equals(node.incarnation()),
                 Reason.NODE_ID_IN_USE,
                 TopologyState.nodeIdInUse(node.id()));
-        var changed = node.withRegisteredEpoch(known.registeredEpoch()).withOverrides(known.overrides());
+        var changed = node.withOverridesOf(known);
         var next = topology.toBuilder();
         if (!changed.equals(known)) {
             next.put(changed).describe("node %s changed its address, zone or weight", Descriptions.of(changed));
@@ -75,13 +72,13 @@ final class NodeRules {
                 Reason.BAD_WEIGHT,
                 "a node has a weight of 0 to " + NodeInfo.MAX_WEIGHT + ", not "
                         + Integer.toUnsignedString(set.weight()));
-        return overridden(topology, node, node.overrides().withWeight(set.weight()));
+        return overridden(topology, node, node.withWeight(set.weight()));
     }
 
     static TopologyBuilder setZone(Topology topology, AdminCommand.SetNodeZone set) {
         NodeInfo node = Validation.node(topology, set.node());
         checkZone(set.zone());
-        return overridden(topology, node, node.overrides().withZone(set.zone()));
+        return overridden(topology, node, node.withZone(set.zone()));
     }
 
     static TopologyBuilder drain(Topology topology, AdminCommand.DrainNode drain, ByAdmin now) {
@@ -94,13 +91,12 @@ final class NodeRules {
                 Reason.NOT_ENOUGH_NODES,
                 "node " + drain.node() + " is the last one that can hold replicas; start another one first, or undrain"
                         + " one (it must be up and have a weight above 0)");
-        Topology after = topology.toBuilder()
-                .put(node.withOverrides(node.overrides().drained(Optional.empty())))
-                .preview();
+        Topology after =
+                topology.toBuilder().put(node.drained(Optional.empty())).preview();
         UnmovableReplicas.added(topology, after, now.up()).ifPresent(unmovable -> {
             throw new Validation.Rejected(Reason.NOT_ENOUGH_NODES, unmovableMessage(drain.node(), unmovable));
         });
-        return overridden(topology, node, node.overrides().drained(drain.replacement()));
+        return overridden(topology, node, node.drained(drain.replacement()));
     }
 
     private static void checkReplacement(
@@ -141,7 +137,7 @@ final class NodeRules {
 
     static TopologyBuilder undrain(Topology topology, AdminCommand.UndrainNode undrain) {
         NodeInfo node = Validation.node(topology, undrain.node());
-        return overridden(topology, node, node.overrides().undrained());
+        return overridden(topology, node, node.undrained());
     }
 
     static TopologyBuilder remove(Topology topology, AdminCommand.RemoveNode remove, ByAdmin now) {
@@ -172,18 +168,18 @@ final class NodeRules {
                 Reason.NOT_ENOUGH_NODES,
                 "node " + id + " alone holds the topology (table '_meta'); without it the cluster cannot be changed any"
                         + " more: start it again");
-        return overridden(topology, node, node.overrides().declaredLost());
+        return overridden(topology, node, node.declaredLost());
     }
 
     // ---- what follows -------------------------------------------------------------------------------------------
 
-    private static TopologyBuilder overridden(Topology topology, NodeInfo node, NodeOverrides overrides) {
-        if (overrides.equals(node.overrides())) {
+    private static TopologyBuilder overridden(Topology topology, NodeInfo node, NodeInfo after) {
+        if (after.equals(node)) {
             return topology.toBuilder();
         }
-        NodeInfo after = node.withOverrides(overrides);
-        boolean isBack = node.overrides().draining() && !overrides.draining();
-        var next = topology.toBuilder().put(after).describe("node %s: %s", node.id(), Descriptions.of(overrides));
+
+        boolean isBack = node.draining() && !after.draining();
+        var next = topology.toBuilder().put(after).describe("node %s: %s", node.id(), Descriptions.overrides(after));
         return withBalance(topology, next, isBack || affectsBalance(node, after));
     }
 

@@ -3,7 +3,6 @@ package io.aitta.orchestrator.topology.rules;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Preference;
@@ -120,7 +119,7 @@ final class PrimaryRules {
         if (move != null) {
             MoveRules.restoreReplicasWanted(topology, next, move);
             String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
-            next.end(move, FinishedMove.Outcome.FAILED, why, now.nowMillis());
+            next.end(move, Move.Outcome.FAILED, why, now.nowMillis());
         }
         return next.update(partition.id(), lost -> lost.recovering(Set.copyOf(survivors)))
                 .describe(

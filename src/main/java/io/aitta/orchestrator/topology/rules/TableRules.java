@@ -10,7 +10,6 @@ import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
@@ -67,7 +66,7 @@ final class TableRules {
                         + TopologyState.MAX_REPLICAS_OF_CLUSTER
                         + " replicas in all tables; ask for fewer or drop a table");
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
-        var table = new TableInfo(name, topology.epoch().next(), partitions, wanted, false, create.options());
+        var table = new TableInfo(name, topology.epoch().next(), partitions, wanted).withOptions(create.options());
         var next = add(
                 topology.toBuilder(),
                 table,
@@ -88,15 +87,9 @@ final class TableRules {
 
     static TopologyBuilder alter(Topology topology, AdminCommand.AlterTable alter) {
         TableInfo table = Validation.ordinaryTable(topology, alter.name(), "altered");
-        TableOptions before = table.options();
-        var options = new TableOptions(
-                alter.defaultTimeToLiveMillis().orElse(before.defaultTimeToLiveMillis()),
-                alter.defaultConsistency().orElse(before.defaultConsistency()),
-                alter.maxValueBytes().orElse(before.maxValueBytes()));
+        TableInfo altered = table.withOptions(alter.options());
         var next = topology.toBuilder();
-        return options.equals(before)
-                ? next
-                : next.put(table.withOptions(options)).describe("table '%s' has new options", table.name());
+        return altered.equals(table) ? next : next.put(altered).describe("table '%s' has new options", table.name());
     }
 
     static TopologyBuilder drop(Topology topology, AdminCommand.DropTable drop) {
@@ -246,7 +239,7 @@ final class TableRules {
     static TopologyBuilder setBalanceDue(TopologyBuilder next, Collection<TableInfo> tables, boolean due) {
         var names = new ArrayList<String>();
         for (TableInfo table : tables) {
-            if (!table.protectedSystem() && table.balanceDue() != due) {
+            if (!table.isMeta() && table.balanceDue() != due) {
                 next.put(table.withBalanceDue(due));
                 names.add(table.name());
             }

@@ -142,10 +142,10 @@ public final class TopologyState {
         }
         var withNodes = new Topology(Epoch.ZERO, bootstrap.clusterId(), bootstrap.nodes(), Map.of());
         var next = withNodes.toBuilder().describe("cluster %s was bootstrapped", bootstrap.clusterId());
-        bootstrap.nodes().forEach(node -> NodeRules.add(next, node.withRegisteredEpoch(Epoch.ZERO.next())));
+        bootstrap.nodes().forEach(node -> NodeRules.add(next, node));
         TableRules.add(
                 next,
-                new TableInfo(META_TABLE, Epoch.ZERO, 1, bootstrap.metaReplicas(), true),
+                new TableInfo(META_TABLE, Epoch.ZERO, 1, bootstrap.metaReplicas()),
                 List.of(bootstrap.metaMembers()));
 
         var up = bootstrap.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet());

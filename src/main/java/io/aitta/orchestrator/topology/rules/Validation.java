@@ -90,9 +90,9 @@ final class Validation {
 
     private static String noNodeMessage(Topology topology, NodeId node) {
         return topology.removed().stream()
-                .filter(gone -> gone.id().equals(node))
+                .filter(gone -> gone.getNode().equals(node.value()))
                 .reduce((first, second) -> second)
-                .map(gone -> "node " + node + " was removed in epoch " + gone.removedEpoch())
+                .map(gone -> "node " + node + " was removed in epoch " + gone.getRemovedEpoch())
                 .orElseGet(() -> "there is no node " + node + "; the cluster has "
                         + topology.nodes().stream()
                                 .map(known -> known.id().value())
@@ -110,7 +110,7 @@ final class Validation {
 
     static void requireNotDraining(NodeInfo node) {
         rejectIf(
-                node.overrides().draining(),
+                node.draining(),
                 Reason.NODE_NOT_UP,
                 "node " + node.id()
                         + " is being drained and takes no replicas; undrain it first, or choose another one");

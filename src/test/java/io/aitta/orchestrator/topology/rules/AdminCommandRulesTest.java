@@ -23,7 +23,7 @@ class AdminCommandRulesTest {
     private static final NodeId N2 = new NodeId("n2");
     private static final NodeId N3 = new NodeId("n3");
     private static final Set<NodeId> UP = Set.of(N1, N2);
-    private static final TableInfo TABLE = new TableInfo("t", new Epoch(1), 2, 2, false);
+    private static final TableInfo TABLE = new TableInfo("t", new Epoch(1), 2, 2);
     private static final PartitionId PARTITION = TABLE.partition(1);
     private static final Topology TOPOLOGY = new Topology(
             new Epoch(7),

@@ -1,11 +1,11 @@
 package io.aitta.orchestrator.topology.rules;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
@@ -13,10 +13,10 @@ import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
@@ -52,7 +52,9 @@ class DescriptionsTest {
     @Test
     void ofTables() {
         says(
-                new AdminCommand.AlterTable("default", OptionalLong.of(5), Optional.empty(), OptionalInt.empty()),
+                new AdminCommand.AlterTable(
+                        "default",
+                        TableOptions.newBuilder().setDefaultTimeToLiveMillis(5).build()),
                 "table 'default' has new options");
         says(new AdminCommand.SetReplicas("default", 2), "table 'default' wants 2 replicas of each partition");
         says(
@@ -78,8 +80,7 @@ class DescriptionsTest {
                 "migration 1 is being cancelled",
                 "default/3 wants as many replicas as its table");
         says(
-                new TopologyCommand.EndMoves(
-                        List.of(new MoveEnd(1, FinishedMove.Outcome.FAILED, "n2 is 100% full")), 1),
+                new TopologyCommand.EndMoves(List.of(new MoveEnd(1, Move.Outcome.FAILED, "n2 is 100% full")), 1),
                 "migration 1 failed: n2 is 100% full");
     }
 
@@ -88,7 +89,7 @@ class DescriptionsTest {
         says(
                 new TopologyCommand.BeginMoves(
                         cluster.topology().epoch(),
-                        List.of(PlannedMove.replace(partition, N1, N2, Move.Cause.DRAIN)),
+                        List.of(PlannedMove.replace(partition, N1, N2, MOVE_CAUSE_DRAIN)),
                         1),
                 "migration 1 begins: a replica of default/3 moves from node n1 to node n2 (its node is drained)");
         says(

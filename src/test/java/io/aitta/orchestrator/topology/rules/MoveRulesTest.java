@@ -2,6 +2,10 @@ package io.aitta.orchestrator.topology.rules;
 
 import static io.aitta.orchestrator.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.orchestrator.topology.rules.TopologyDriver.id;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_EXCESS;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -17,9 +21,8 @@ import io.aitta.orchestrator.topology.AdminCommand.RecoverPartition;
 import io.aitta.orchestrator.topology.AdminCommand.SetLearners;
 import io.aitta.orchestrator.topology.AdminCommand.SetReplicas;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove;
-import io.aitta.orchestrator.topology.FinishedMove.Outcome;
 import io.aitta.orchestrator.topology.Move;
+import io.aitta.orchestrator.topology.Move.Outcome;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
@@ -29,7 +32,6 @@ import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo.Role;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
@@ -42,6 +44,7 @@ import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPromoted;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportRecovered;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.util.List;
 import java.util.Optional;
@@ -74,8 +77,8 @@ class MoveRulesTest {
         assertThat(nodes(0)).containsExactly(before.get(0), second, before.get(2), id("n4"));
         assertThat(cluster.partition("default", 0).learners()).containsExactly(id("n4"));
         Move move = cluster.topology().moves().inProgress(1).orElseThrow();
-        assertThat(move.cause()).isEqualTo(Move.Cause.MANUAL);
-        assertThat(move.startedMillis()).isEqualTo(TopologyDriver.NOW_MILLIS);
+        assertThat(move.cause()).isEqualTo(MOVE_CAUSE_MANUAL);
+        assertThat(move.message().getStartedMillis()).isEqualTo(TopologyDriver.NOW_MILLIS);
 
         cluster.accept(new ReportPromoted(List.of(new Preference(cluster.id("default", 0), id("n4")))));
         assertThat(cluster.partition("default", 0).learners()).isEmpty();
@@ -87,7 +90,7 @@ class MoveRulesTest {
         assertThat(cluster.partition("default", 0).initialVoters()).isEmpty();
         assertThat(cluster.partition("default", 0).replicasWanted()).isZero();
         assertThat(cluster.topology().moves().inProgress()).isEmpty();
-        assertThat(cluster.topology().moves().ended(1)).contains(new FinishedMove(move, Outcome.DONE, "said", 88));
+        assertThat(cluster.topology().moves().ended(1)).contains(move.finished(Outcome.DONE, "said", 88));
         cluster.unchangedBy(end(1, Outcome.DONE));
     }
 
@@ -213,8 +216,8 @@ class MoveRulesTest {
 
     @Test
     void aCommandThatDidNotChangeTheWantedNumberDoesNotChangeItWhenCancelledEither() {
-        var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), Move.Cause.REPAIR);
-        var more = PlannedMove.add(cluster.id("default", 1), id("n4"), Role.VOTER, Move.Cause.FILL);
+        var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
+        var more = PlannedMove.add(cluster.id("default", 1), id("n4"), Role.VOTER, MOVE_CAUSE_FILL);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost, more), 1));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(end(2, Outcome.DONE));
@@ -229,7 +232,7 @@ class MoveRulesTest {
 
     @Test
     void aLearnerThatComesOrGoesDoesNotChangeTheWantedNumberOfVoters() {
-        var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), Move.Cause.REPAIR);
+        var lost = PlannedMove.remove(cluster.id("default", 0), id("n1"), MOVE_CAUSE_REPAIR);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(lost), 1));
         cluster.accept(end(1, Outcome.DONE));
         cluster.accept(new MoveReplica("default", 0, NOBODY, Optional.of(id("n4")), true, ANY_EPOCH));
@@ -246,7 +249,7 @@ class MoveRulesTest {
         assertThat(planned()).isEmpty();
         cluster.accept(new SetLearners("default", "z", 0));
         assertThat(planned())
-                .containsExactly(PlannedMove.remove(cluster.id("default", 0), id("n4"), Move.Cause.EXCESS));
+                .containsExactly(PlannedMove.remove(cluster.id("default", 0), id("n4"), MOVE_CAUSE_EXCESS));
 
         cluster.accept(new SetLearners("default", "z", 1));
         cluster.accept(remove(0, "n4"));
@@ -380,7 +383,7 @@ class MoveRulesTest {
                 planned(1, "n1", "n5"),
                 planned(3, "n2", "n4"),
                 planned(99, "n2", "n4"),
-                PlannedMove.add(cluster.id("default", 2), id("n4"), Role.LEARNER, Move.Cause.FILL));
+                PlannedMove.add(cluster.id("default", 2), id("n4"), Role.LEARNER, MOVE_CAUSE_FILL));
         assertThat(reason(new BeginMoves(new Epoch(1), plan, 1))).isEqualTo(Reason.STALE_EPOCH);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), plan, 5));
         assertThat(cluster.topology().moves().inProgress())
@@ -406,7 +409,8 @@ class MoveRulesTest {
 
     @Test
     void theLearnerOfAMoveDoesNotMakeAMajorityThatPreventsARecovery() {
-        cluster.accept(new AdminCommand.CreateTable("two", OptionalInt.of(1), OptionalInt.of(2), TableOptions.DEFAULT));
+        cluster.accept(new AdminCommand.CreateTable(
+                "two", OptionalInt.of(1), OptionalInt.of(2), TableOptions.getDefaultInstance()));
         var voters = cluster.partition("two", 0).voters();
         var learner = Stream.of("n1", "n2", "n3")
                 .map(NodeId::new)
@@ -468,7 +472,7 @@ class MoveRulesTest {
     }
 
     private PlannedMove planned(int partition, String from, String to) {
-        return PlannedMove.replace(cluster.id("default", partition), id(from), id(to), Move.Cause.MANUAL);
+        return PlannedMove.replace(cluster.id("default", partition), id(from), id(to), MOVE_CAUSE_MANUAL);
     }
 
     private static MoveReplica migrate(int partition, String from, String to) {

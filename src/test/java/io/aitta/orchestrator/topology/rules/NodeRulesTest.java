@@ -2,6 +2,8 @@ package io.aitta.orchestrator.topology.rules;
 
 import static io.aitta.orchestrator.topology.rules.TopologyDriver.byAdmin;
 import static io.aitta.orchestrator.topology.rules.TopologyDriver.id;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
@@ -13,22 +15,20 @@ import io.aitta.orchestrator.topology.AdminCommand.SetNodeWeight;
 import io.aitta.orchestrator.topology.AdminCommand.SetNodeZone;
 import io.aitta.orchestrator.topology.AdminCommand.SetReplicas;
 import io.aitta.orchestrator.topology.AdminCommand.UndrainNode;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Rejection.Reason;
-import io.aitta.orchestrator.topology.RemovedNode;
 import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.EndMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportBalanced;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.TableOptions;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -75,9 +75,9 @@ class NodeRulesTest {
         cluster.accept(new SetNodeWeight(id("n1"), 7));
         cluster.accept(new SetNodeZone(id("n1"), "east"));
         cluster.unchangedBy(register("n1"));
-        cluster.accept(new RegisterNode(TopologyStateTest.node("n1", 3)));
+        cluster.accept(new RegisterNode(TopologyStateTest.node("n1", 3).withRedisEndpoint("n1:6379")));
         assertThat(cluster.node("n1").weight()).isEqualTo(7);
-        assertThat(cluster.node("n1").ownWeight()).isEqualTo(3);
+        assertThat(cluster.node("n1").message().getRedisEndpoint()).isEqualTo("n1:6379");
         assertThat(cluster.node("n1").zone()).isEqualTo("east");
     }
 
@@ -118,14 +118,14 @@ class NodeRulesTest {
         cluster.accept(register("n4"));
         cluster.accept(balanced("default"));
         cluster.accept(drain("n2"));
-        assertThat(cluster.node("n2").overrides().draining()).isTrue();
+        assertThat(cluster.node("n2").draining()).isTrue();
         assertThat(cluster.table("default").balanceDue()).isFalse();
         cluster.accept(create("t"));
         assertThat(cluster.partition("t", 0).voters()).containsExactlyInAnyOrder(id("n1"), id("n3"), id("n4"));
         cluster.unchangedBy(drain("n2"));
 
         cluster.accept(new UndrainNode(id("n2")));
-        assertThat(cluster.node("n2").overrides()).isEqualTo(NodeOverrides.NONE);
+        assertThat(cluster.node("n2")).isEqualTo(TopologyStateTest.node("n2", 1));
         assertThat(cluster.table("default").balanceDue()).isTrue();
         cluster.unchangedBy(new UndrainNode(id("n2")));
         assertThat(cluster.rejected(new UndrainNode(id("n9"))).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
@@ -215,9 +215,9 @@ class NodeRulesTest {
         cluster.accept(register("n4"));
         cluster.accept(new SetNodeZone(id("n4"), "west"));
         cluster.accept(new SetLearners("default", "west", 1));
-        var learner = PlannedMove.add(cluster.id("default", 0), id("n4"), ReplicaInfo.Role.LEARNER, Move.Cause.FILL);
+        var learner = PlannedMove.add(cluster.id("default", 0), id("n4"), ReplicaInfo.Role.LEARNER, MOVE_CAUSE_FILL);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(learner), 1));
-        cluster.accept(new EndMoves(List.of(new MoveEnd(1, FinishedMove.Outcome.DONE, "")), 2));
+        cluster.accept(new EndMoves(List.of(new MoveEnd(1, Move.Outcome.DONE, "")), 2));
         assertThat(cluster.rejected(drain("n4")).message())
                 .contains("wants 1 learner(s) of each partition in zone 'west', and 0 node(s) there")
                 .endsWith("set-learners default west 0");
@@ -238,11 +238,11 @@ class NodeRulesTest {
         assertThat(replace("n1", "n3", cluster.up())).isEqualTo(Reason.NOT_ENOUGH_NODES);
 
         cluster.accept(new DrainNode(id("n1"), Optional.of(id("n4"))));
-        assertThat(cluster.node("n1").overrides().replacedBy()).contains(id("n4"));
+        assertThat(cluster.node("n1").replacedBy()).contains(id("n4"));
         cluster.accept(new RemoveNode(id("n4"), false));
-        assertThat(cluster.node("n1").overrides())
+        assertThat(cluster.node("n1"))
                 .as("a replacement that is gone is none")
-                .isEqualTo(NodeOverrides.NONE.drained(Optional.empty()));
+                .isEqualTo(TopologyStateTest.node("n1", 1).drained(Optional.empty()));
     }
 
     @Test
@@ -251,8 +251,11 @@ class NodeRulesTest {
         cluster.accept(new RemoveNode(id("n4"), false));
         assertThat(cluster.topology().node(id("n4"))).isEmpty();
         assertThat(cluster.topology().removed())
-                .containsExactly(
-                        new RemovedNode(id("n4"), "i-n4", cluster.topology().epoch()));
+                .containsExactly(RemovedNodeRecord.newBuilder()
+                        .setNode("n4")
+                        .setIncarnation("i-n4")
+                        .setRemovedEpoch(cluster.topology().epoch().value())
+                        .build());
         Rejection back = cluster.rejected(register("n4"));
         assertThat(back.reason()).isEqualTo(Reason.NODE_REMOVED);
         assertThat(back.message()).contains("n4").contains("epoch 3").contains("empty data directory");
@@ -274,7 +277,7 @@ class NodeRulesTest {
         assertThat(cluster.rejected(new RemoveNode(id("n9"), true)).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
 
         cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
-        assertThat(cluster.node("n1").overrides()).isEqualTo(NodeOverrides.NONE.declaredLost());
+        assertThat(cluster.node("n1")).isEqualTo(TopologyStateTest.node("n1", 1).declaredLost());
         cluster.unchangedBy(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
     }
 
@@ -282,10 +285,10 @@ class NodeRulesTest {
     void aNodeThatWasDeclaredLostIsRemovedWhenAllItHeldIsElsewhere() {
         cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
         for (PartitionInfo held : cluster.topology().partitionsOn(id("n1"))) {
-            var away = PlannedMove.remove(held.id(), id("n1"), Move.Cause.REPAIR);
+            var away = PlannedMove.remove(held.id(), id("n1"), MOVE_CAUSE_REPAIR);
             cluster.accept(new BeginMoves(cluster.topology().epoch(), List.of(away), 1));
             long move = cluster.topology().moves().begun();
-            cluster.accept(new EndMoves(List.of(new MoveEnd(move, FinishedMove.Outcome.DONE, "")), 2));
+            cluster.accept(new EndMoves(List.of(new MoveEnd(move, Move.Outcome.DONE, "")), 2));
         }
         cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
         assertThat(cluster.topology().node(id("n1"))).isEmpty();
@@ -322,6 +325,6 @@ class NodeRulesTest {
     }
 
     private CreateTable create(String name) {
-        return new CreateTable(name, OptionalInt.of(1), OptionalInt.empty(), TableOptions.DEFAULT);
+        return new CreateTable(name, OptionalInt.of(1), OptionalInt.empty(), TableOptions.getDefaultInstance());
     }
 }

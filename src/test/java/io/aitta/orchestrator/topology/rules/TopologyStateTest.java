@@ -20,13 +20,14 @@ import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.TableOptions;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -55,11 +56,10 @@ class TopologyStateTest {
         assertThat(topology.epoch()).isEqualTo(new Epoch(1));
         assertThat(topology.clusterId()).isEqualTo("c1");
         assertThat(topology.nodes()).extracting(NodeInfo::id).containsExactly(id("n1"), id("n2"), id("n3"));
-        assertThat(topology.nodes()).extracting(NodeInfo::registeredEpoch).containsOnly(new Epoch(1));
-        assertThat(topology.table("_meta")).contains(new TableInfo("_meta", Epoch.ZERO, 1, 3, true));
+        assertThat(topology.table("_meta")).contains(new TableInfo("_meta", Epoch.ZERO, 1, 3));
         assertThat(topology.partition(PartitionId.META).orElseThrow().voters())
                 .containsExactly(id("n1"), id("n2"), id("n3"));
-        assertThat(topology.table("default")).contains(new TableInfo("default", new Epoch(1), 16, 3, false));
+        assertThat(topology.table("default")).contains(new TableInfo("default", new Epoch(1), 16, 3));
         assertThat(topology.partitionsOn(id("n2"))).hasSize(17);
     }
 
@@ -87,7 +87,7 @@ class TopologyStateTest {
     void aTableIsCreatedInTheNextEpochAndAnotherOneOfThatNameIsRejected() {
         accept(create("users", 8, 2));
         assertThat(topology.epoch()).isEqualTo(new Epoch(2));
-        assertThat(topology.table("users")).contains(new TableInfo("users", new Epoch(2), 8, 2, false));
+        assertThat(topology.table("users")).contains(new TableInfo("users", new Epoch(2), 8, 2));
         assertThat(rejected(create("users", 8, 2)).reason()).isEqualTo(Reason.TABLE_EXISTS);
         accept(create("Users", 8, 2));
     }
@@ -115,7 +115,8 @@ class TopologyStateTest {
         accept(create("t", 4096, 1));
         assertThat(rejected(create("u", 0, 1)).reason()).isEqualTo(Reason.BAD_PARTITIONS);
         accept(byAdmin(
-                new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.DEFAULT), Set.of(id("n1"))));
+                new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
+                Set.of(id("n1"))));
         assertThat(topology.table("u").orElseThrow().partitions()).isEqualTo(16);
     }
 
@@ -132,7 +133,7 @@ class TopologyStateTest {
     void aNodeThatIsNotUpOrHasNoWeightGetsNothing() {
         accept(new RegisterNode(node("n4", 0)));
         var upOnly = byAdmin(
-                new CreateTable("t", OptionalInt.of(4), OptionalInt.empty(), TableOptions.DEFAULT),
+                new CreateTable("t", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                 Set.of(id("n1"), id("n3"), id("n4")));
         accept(upOnly);
         assertThat(topology.table("t").orElseThrow().replicas())
@@ -141,7 +142,8 @@ class TopologyStateTest {
         assertThat(topology.partitionsOf("t"))
                 .allSatisfy(partition -> assertThat(partition.voters()).containsExactlyInAnyOrder(id("n1"), id("n3")));
         assertThat(rejected(byAdmin(
-                                new CreateTable("u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.DEFAULT),
+                                new CreateTable(
+                                        "u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                                 Set.of()))
                         .reason())
                 .isEqualTo(Reason.NOT_ENOUGH_NODES);
@@ -149,20 +151,39 @@ class TopologyStateTest {
 
     @Test
     void anAlterationChangesTheOptionsThatAreGivenAndNothingElse() {
-        var options = new TableOptions(60_000, TableOptions.Consistency.SESSION, 100);
+        var options = TableOptions.newBuilder()
+                .setDefaultTimeToLiveMillis(60_000)
+                .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+                .setMaxValueBytes(100)
+                .build();
         accept(byAdmin(
                 new CreateTable("t", OptionalInt.of(2), OptionalInt.of(1), options),
                 Set.of(id("n1"), id("n2"), id("n3"))));
-        assertThat(topology.table("t").orElseThrow().options()).isEqualTo(options);
+        assertThat(topology.table("t").orElseThrow().message().getOptions()).isEqualTo(options);
         var before = topology.table("t").orElseThrow();
 
-        accept(new AlterTable("t", OptionalLong.of(0), Optional.empty(), OptionalInt.of(7)));
+        accept(new AlterTable(
+                "t",
+                TableOptions.newBuilder()
+                        .setDefaultTimeToLiveMillis(0)
+                        .setMaxValueBytes(7)
+                        .build()));
         assertThat(topology.table("t"))
-                .contains(before.withOptions(new TableOptions(0, TableOptions.Consistency.SESSION, 7)));
+                .contains(before.withOptions(TableOptions.newBuilder()
+                        .setDefaultTimeToLiveMillis(0)
+                        .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+                        .setMaxValueBytes(7)
+                        .build()));
         var epoch = topology.epoch();
         assertThat(TopologyState.decide(
                         topology,
-                        byAdmin(new AlterTable("t", OptionalLong.of(0), Optional.empty(), OptionalInt.empty()), up())))
+                        byAdmin(
+                                new AlterTable(
+                                        "t",
+                                        TableOptions.newBuilder()
+                                                .setDefaultTimeToLiveMillis(0)
+                                                .build()),
+                                up())))
                 .as("nothing new is no new epoch")
                 .isEqualTo(new Decision.Unchanged());
         assertThat(topology.epoch()).isEqualTo(epoch);
@@ -170,10 +191,18 @@ class TopologyStateTest {
 
     @Test
     void unknownTablesAndTheSystemsOwnAreNotAltered() {
-        assertThat(rejected(new AlterTable("none", OptionalLong.of(1), Optional.empty(), OptionalInt.empty()))
+        assertThat(rejected(new AlterTable(
+                                "none",
+                                TableOptions.newBuilder()
+                                        .setDefaultTimeToLiveMillis(1)
+                                        .build()))
                         .reason())
                 .isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(rejected(new AlterTable("_meta", OptionalLong.of(1), Optional.empty(), OptionalInt.empty()))
+        assertThat(rejected(new AlterTable(
+                                "_meta",
+                                TableOptions.newBuilder()
+                                        .setDefaultTimeToLiveMillis(1)
+                                        .build()))
                         .reason())
                 .isEqualTo(Reason.TABLE_PROTECTED);
     }
@@ -228,13 +257,12 @@ class TopologyStateTest {
         assertThat(changes(new RegisterNode(node("n1", 1)))).isEmpty();
         accept(new RegisterNode(node("n1", 5)));
         assertThat(topology.node(id("n1")).orElseThrow().weight()).isEqualTo(5);
-        assertThat(topology.node(id("n1")).orElseThrow().registeredEpoch()).isEqualTo(new Epoch(1));
     }
 
     @Test
     void aNodeIdWithAnotherDataDirectoryIsRejected() {
         NodeInfo known = node("n1", 1);
-        var other = NodeInfo.unregistered(known.id(), "other", known.host(), 1, 2, 3, known.zone(), 1);
+        var other = NodeInfo.unregistered(known.id(), "other", "n1", 1, 2, 3, known.zone(), 1);
         Rejection rejection = rejected(new RegisterNode(other));
         assertThat(rejection.reason()).isEqualTo(Reason.NODE_ID_IN_USE);
         assertThat(rejection.message())
@@ -367,7 +395,7 @@ class TopologyStateTest {
         assertThat(topology.table("default").orElseThrow().balanceDue()).isFalse();
         accept(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()));
         assertThat(topology.tables())
-                .allSatisfy(table -> assertThat(table.balanceDue()).isEqualTo(!table.protectedSystem()));
+                .allSatisfy(table -> assertThat(table.balanceDue()).isEqualTo(!table.isMeta()));
         assertThat(changes(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty())))
                 .isEmpty();
         assertThat(rejected(new AdminCommand.Rebalance(Optional.of("none"), OptionalLong.empty()))
@@ -390,7 +418,7 @@ class TopologyStateTest {
                         "c",
                         List.of(),
                         Map.of(
-                                new TableInfo("_meta", Epoch.ZERO, 1, 1, true),
+                                new TableInfo("_meta", Epoch.ZERO, 1, 1),
                                 List.of(PartitionInfo.bootstrapped(PartitionId.META, List.of(id("n1")))))))
                 .hasMessageContaining("unknown node n1");
     }
@@ -398,13 +426,15 @@ class TopologyStateTest {
     static Topology bootstrapped(String... names) {
         List<NodeInfo> nodes = Stream.of(names).map(name -> node(name, 1)).toList();
         var ids = nodes.stream().map(NodeInfo::id).toList();
-        var first = new CreateTable("default", OptionalInt.empty(), OptionalInt.empty(), TableOptions.DEFAULT);
+        var first =
+                new CreateTable("default", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance());
         var found = new TopologyCommand.BootstrapCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULTS);
         return Topologies.after(Topology.EMPTY, found);
     }
 
     private CreateTable create(String name, int partitions, int replicas) {
-        return new CreateTable(name, OptionalInt.of(partitions), OptionalInt.of(replicas), TableOptions.DEFAULT);
+        return new CreateTable(
+                name, OptionalInt.of(partitions), OptionalInt.of(replicas), TableOptions.getDefaultInstance());
     }
 
     private Set<NodeId> up() {

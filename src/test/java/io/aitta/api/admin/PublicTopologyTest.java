@@ -1,14 +1,13 @@
 package io.aitta.api.admin;
 
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.FinishedMove;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.NodeOverrides;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
@@ -21,7 +20,6 @@ import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.rules.Topologies;
 import io.aitta.proto.v1.Node;
-import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Role;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
@@ -31,20 +29,18 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-class TopologyEncoderTest {
+class PublicTopologyTest {
     private static final PartitionId MOVED = new PartitionId("users", 1, 7);
 
-    private final TopologyEncoder encoder = new TopologyEncoder();
-
     @Test
-    void what_did_not_change_is_the_same_object_and_what_did_is_reported() {
+    void a_move_changes_only_its_partition() {
         Topology before = cluster(4, Map.of("orders", 8, "users", 16));
         var first = encode(before);
         Topology after = before.toBuilder().begin(move(before)).build();
         var second = encode(after);
         int same = 0;
         for (int i = 0; i < first.getPartitionsCount(); i++) {
-            same += first.getPartitions(i) == second.getPartitions(i) ? 1 : 0;
+            same += first.getPartitions(i).equals(second.getPartitions(i)) ? 1 : 0;
         }
         assertThat(same).isEqualTo(23);
         var moved = second.getPartitionsList().stream()
@@ -59,17 +55,13 @@ class TopologyEncoderTest {
         });
         assertThat(second.getNodesList().stream().mapToInt(Node::getLearners).sum())
                 .isEqualTo(1);
-        assertThat(second)
-                .isEqualTo(new TopologyEncoder().encode(after, node -> NodeState.NODE_STATE_UP, List.of(), "n001"));
     }
 
     @Test
     void node_overrides_and_under_replicated_partitions_are_reported() {
         Topology before = cluster(4, Map.of("users", 16));
         Topology after = before.toBuilder()
-                .put(before.node(new NodeId("n002"))
-                        .orElseThrow()
-                        .withOverrides(NodeOverrides.NONE.drained(Optional.of(new NodeId("n003")))))
+                .put(before.node(new NodeId("n002")).orElseThrow().drained(Optional.of(new NodeId("n003"))))
                 .put(before.table("users").orElseThrow().withReplicas(4))
                 .build();
         var message = encode(after);
@@ -99,7 +91,7 @@ class TopologyEncoderTest {
                         1),
                 new TopologyCommand.ReportPromoted(List.of(new Preference(MOVED, to))),
                 new TopologyCommand.ReportPrimaries(List.of(new PrimaryReport(MOVED, new Primary(new Term(9), to)))),
-                new TopologyCommand.EndMoves(List.of(new MoveEnd(1, FinishedMove.Outcome.DONE, "")), 5));
+                new TopologyCommand.EndMoves(List.of(new MoveEnd(1, Move.Outcome.DONE, "")), 5));
         for (var step : steps) {
             topology = Topologies.after(topology, step);
             long begun = System.nanoTime();
@@ -120,7 +112,7 @@ class TopologyEncoderTest {
     }
 
     private io.aitta.proto.v1.Topology encode(Topology topology) {
-        return encoder.encode(topology, node -> NodeState.NODE_STATE_UP, List.of(), "n001");
+        return PublicTopology.of(topology).build();
     }
 
     private static Move move(Topology topology) {
@@ -130,14 +122,14 @@ class TopologyEncoderTest {
                 .filter(node -> !partition.isHeldBy(node))
                 .findFirst()
                 .orElseThrow();
-        return new Move(
+        return Move.begun(
                 1,
-                MOVED,
-                Optional.of(to),
-                Optional.of(partition.preferredPrimary()),
-                ReplicaInfo.Role.VOTER,
-                Move.Cause.BALANCE,
-                false,
+                new PlannedMove(
+                        MOVED,
+                        Optional.of(to),
+                        Optional.of(partition.preferredPrimary()),
+                        ReplicaInfo.Role.VOTER,
+                        MOVE_CAUSE_BALANCE),
                 1);
     }
 
@@ -146,12 +138,11 @@ class TopologyEncoderTest {
         var infos = new ArrayList<NodeInfo>();
         for (int i = 1; i <= nodes; i++) {
             var id = new NodeId(String.format("n%03d", i));
-            infos.add(NodeInfo.unregistered(id, "incarnation-" + i, "10.0.0." + i, 7400, 7401, 7402, "z" + i, 1)
-                    .withRegisteredEpoch(new Epoch(1)));
+            infos.add(NodeInfo.unregistered(id, "incarnation-" + i, "10.0.0." + i, 7400, 7401, 7402, "z" + i, 1));
         }
         var placed = new HashMap<TableInfo, List<PartitionInfo>>();
         tables.forEach((name, partitions) -> {
-            var table = new TableInfo(name, new Epoch(1), partitions, 3, false);
+            var table = new TableInfo(name, new Epoch(1), partitions, 3);
             var held = new ArrayList<PartitionInfo>();
             for (int i = 0; i < partitions; i++) {
                 var voters = List.of(

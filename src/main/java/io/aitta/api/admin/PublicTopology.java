@@ -1,0 +1,58 @@
+package io.aitta.api.admin;
+
+import io.aitta.common.PartitionId;
+import io.aitta.orchestrator.topology.Move;
+import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.TableInfo;
+import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.Node;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Replica;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/** The topology as clients get it: its messages, with the counts and references that follow from the rest of it. */
+final class PublicTopology {
+    private PublicTopology() {}
+
+    /** Without the states of nodes, which the topology does not have. */
+    static io.aitta.proto.v1.Topology.Builder of(Topology topology) {
+        var message = io.aitta.proto.v1.Topology.newBuilder()
+                .setEpoch(topology.epoch().value())
+                .setClusterId(topology.clusterId())
+                .setBalancingPaused(topology.moves().balancingPaused());
+        var nodes = new LinkedHashMap<String, Node.Builder>();
+        topology.nodes().forEach(node -> nodes.put(node.id().value(), node.message().toBuilder()));
+        Map<PartitionId, Move> moves = topology.moves().byPartition();
+        for (TableInfo table : topology.tables()) {
+            int underReplicated = 0;
+            for (PartitionInfo info : topology.partitionsOf(table.name())) {
+                Partition partition = partition(topology, info, moves);
+                message.addPartitions(partition);
+                partition.getReplicasList().forEach(replica -> count(replica, nodes.get(replica.getNode())));
+                underReplicated += info.voters().size() < partition.getReplicasWanted() ? 1 : 0;
+            }
+            message.addTables(table.message().toBuilder().setUnderReplicated(underReplicated));
+        }
+        nodes.values().forEach(message::addNodes);
+        return message;
+    }
+
+    /** @param moves those in progress */
+    static Partition partition(Topology topology, PartitionInfo partition, Map<PartitionId, Move> moves) {
+        TableInfo table = topology.table(partition.id().table()).orElseThrow();
+        Move move = moves.get(partition.id());
+        return partition.message().toBuilder()
+                .setReplicasWanted(table.replicasWantedOf(partition))
+                .setMigration(move == null ? 0 : move.id())
+                .build();
+    }
+
+    private static void count(Replica replica, Node.Builder node) {
+        switch (replica.getRole()) {
+            case ROLE_PRIMARY -> node.setPrimaries(node.getPrimaries() + 1);
+            case ROLE_LEARNER -> node.setLearners(node.getLearners() + 1);
+            default -> node.setSecondaries(node.getSecondaries() + 1);
+        }
+    }
+}

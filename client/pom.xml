@@ -71,6 +71,7 @@
             <include>io/aitta/client/**</include>
             <include>io/aitta/common/Backoff.*</include>
             <include>io/aitta/common/KeyHash.*</include>
+            <include>io/aitta/common/Slot*</include>
             <include>io/aitta/proto/**</include>
           </includes>
           <compilerArgs>
@@ -112,6 +113,7 @@
                 <include>io/aitta/client/**</include>
                 <include>io/aitta/common/Backoff.*</include>
                 <include>io/aitta/common/KeyHash.*</include>
+                <include>io/aitta/common/Slot*</include>
                 <include>io/aitta/proto/**</include>
                 <include>aitta/v1/*.proto</include>
               </includes>

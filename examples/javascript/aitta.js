@@ -59,11 +59,10 @@ export function slotOf(bytes) {
 }
 
 /** Hashes only the hash tag if the key has one: "user:{42}:name" goes where "42" goes. */
-export function partitionOf(key, partitions) {
+export function slotOfKey(key) {
   const open = key.indexOf('{');
   const close = open < 0 ? -1 : key.indexOf('}', open + 1);
-  const slot = slotOf(close > open + 1 ? key.subarray(open + 1, close) : key);
-  return Math.floor((slot * partitions) / 16384);
+  return slotOf(close > open + 1 ? key.subarray(open + 1, close) : key);
 }
 
 // ---- a table ----
@@ -89,14 +88,15 @@ export class Table {
     }
   }
 
-  constructor(name, { epoch, nodes, tables, partitions }, startedMillis) {
+  constructor(name, { epoch, nodes, partitions }, startedMillis) {
     this.#session = { client_id: randomBytes(16), started_millis: startedMillis };
     this.name = name;
     this.epoch = epoch;
     this.nodes = nodes.map(({ id }) => id);
-    this.partitions = tables.find((table) => table.name === name).partitions;
+    this.ranges = partitions.filter(({ table }) => table === name);
+    this.partitions = this.ranges.length;
     this.clients = nodes.map((node) => new aitta.Kv(node.grpc_endpoint, grpc.credentials.createInsecure()));
-    this.primaries = new Map(partitions.filter(({ table }) => table === name).map(
+    this.primaries = new Map(this.ranges.map(
       ({ partition, replicas }) => [partition, replicas.find(({ role }) => role === 'ROLE_PRIMARY')?.node]));
   }
 
@@ -104,8 +104,13 @@ export class Table {
     this.clients.forEach((client) => client.close());
   }
 
+  partitionOf(key) {
+    const slot = slotOfKey(key);
+    return this.ranges.find(({ first_slot, last_slot }) => first_slot <= slot && slot <= last_slot).partition;
+  }
+
   primaryOf(key) {
-    return this.primaries.get(partitionOf(key, this.partitions));
+    return this.primaries.get(this.partitionOf(key));
   }
 
   /** Returns the client for the primary's node. Retries go to other nodes, which forward the request. */

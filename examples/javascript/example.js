@@ -2,7 +2,7 @@
 //
 //   npm ci && node example.js 127.0.0.1:7400
 import assert from 'node:assert/strict';
-import { partitionOf, slotOf, Table } from './aitta.js';
+import { slotOf, slotOfKey, Table } from './aitta.js';
 
 const bytes = (text) => Buffer.from(text); // Keys and values are Buffers: a string would be taken for base64.
 
@@ -11,7 +11,7 @@ assert.equal(slotOf(bytes('')), 0);
 assert.equal(slotOf(bytes('a')), 15495);
 assert.equal(slotOf(bytes('123456789')), 12739);
 assert.equal(slotOf(bytes('foo')), 12182);
-assert.equal(partitionOf(bytes('user:{42}:name'), 4096), partitionOf(bytes('42'), 4096));
+assert.equal(slotOfKey(bytes('user:{42}:name')), slotOfKey(bytes('42')));
 
 const table = await Table.open(process.argv[2] ?? '127.0.0.1:7400', 'example-javascript', { partitions: 8 });
 await table.write(bytes(''), 'Flush', {}); // What an earlier run has left.
@@ -23,7 +23,7 @@ const { version } = await table.write(key, 'Set', { key, value: bytes('hello'), 
 const got = await table.read(key, 'Get', { key });
 assert.equal(got.version, version);
 assert(got.remaining_millis <= 60_000);
-console.log(`get: ${got.value}, from partition ${partitionOf(key, table.partitions)} on ${table.primaryOf(key)}`);
+console.log(`get: ${got.value}, from partition ${table.partitionOf(key)} on ${table.primaryOf(key)}`);
 
 const visits = bytes('visits');
 await table.write(visits, 'Increment', { key: visits, amount: 40 });

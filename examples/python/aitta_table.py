@@ -36,11 +36,11 @@ def slot_of(data):
     return binascii.crc_hqx(data, 0) % 16384
 
 
-def partition_of(key, partitions):
+def slot_of_key(key):
     """Of the hash tag if the key has one: b"user:{42}:name" goes where b"42" goes."""
     begin = key.find(b"{")
     end = key.find(b"}", begin + 1) if begin >= 0 else -1
-    return slot_of(key[begin + 1 : end] if end > begin + 1 else key) * partitions // 16384
+    return slot_of(key[begin + 1 : end] if end > begin + 1 else key)
 
 
 class Table:
@@ -61,7 +61,8 @@ class Table:
             now = kv_pb2_grpc.KvStub(channel).GetTime(kv_pb2.GetTimeRequest(), timeout=DEADLINE_SECONDS)
         self.started_millis = now.now_millis
         self.epoch = topology.epoch
-        self.partitions = next(table.partitions for table in topology.tables if table.name == name)
+        self.ranges = [partition for partition in topology.partitions if partition.table == name]
+        self.partitions = len(self.ranges)
         self.nodes = [node.id for node in topology.nodes]
         self.stubs = [kv_pb2_grpc.KvStub(grpc.insecure_channel(node.grpc_endpoint)) for node in topology.nodes]
         self.primaries = {
@@ -71,8 +72,12 @@ class Table:
             if partition.table == name and replica.role == admin_pb2.ROLE_PRIMARY
         }
 
+    def partition_of(self, key):
+        slot = slot_of_key(key)
+        return next(owner.partition for owner in self.ranges if owner.first_slot <= slot <= owner.last_slot)
+
     def primary_of(self, key):
-        return self.primaries.get(partition_of(key, self.partitions), self.nodes[0])
+        return self.primaries.get(self.partition_of(key), self.nodes[0])
 
     def stub(self, key, tries=1):
         """Of the primary's node; for further tries of any other, which passes requests on."""

@@ -11,7 +11,7 @@ import sys
 import grpc
 
 from aitta.v1 import kv_pb2
-from aitta_table import Table, error_details, partition_of, slot_of
+from aitta_table import Table, error_details, slot_of, slot_of_key
 
 
 def tour(endpoint):
@@ -24,7 +24,7 @@ def tour(endpoint):
     version = table.write(key, "Set", kv_pb2.SetRequest(key=key, value=b"hello", time_to_live_millis=60_000)).version
     got = table.read(key, "Get", kv_pb2.GetRequest(key=key))
     assert got.found and got.version == version and got.remaining_millis <= 60_000
-    print(f"get: {got.value.decode()}, from partition {partition_of(key, table.partitions)} on {table.primary_of(key)}")
+    print(f"get: {got.value.decode()}, from partition {table.partition_of(key)} on {table.primary_of(key)}")
 
     table.write(b"visits", "Increment", kv_pb2.IncrementRequest(key=b"visits", amount=40))
     print(f"increment: {table.write(b'visits', 'Increment', kv_pb2.IncrementRequest(key=b'visits', amount=2)).value}")
@@ -89,5 +89,5 @@ if __name__ == "__main__":
     assert slot_of(b"a") == 15495
     assert slot_of(b"123456789") == 12739
     assert slot_of(b"foo") == 12182
-    assert partition_of(b"user:{42}:name", 4096) == partition_of(b"42", 4096)
+    assert slot_of_key(b"user:{42}:name") == slot_of_key(b"42")
     tour(sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:7400")

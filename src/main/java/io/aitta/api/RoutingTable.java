@@ -1,8 +1,9 @@
 package io.aitta.api;
 
 import com.google.protobuf.ByteString;
-import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.PartitionRoute;
@@ -22,7 +23,7 @@ import java.util.stream.Collectors;
 import java.util.zip.CRC32C;
 
 /**
- * The parts of a topology that every request needs, arranged so that a look-up searches and allocates nothing. Each
+ * The parts of a topology that every request needs, arranged so that a look-up allocates nothing. Each
  * topology gets a new one. Immutable.
  */
 public final class RoutingTable {
@@ -36,8 +37,15 @@ public final class RoutingTable {
         Map<String, String> endpoints = new HashMap<>();
         topology.getNodesList().forEach(node -> endpoints.put(node.getId(), node.getGrpcEndpoint()));
         int cluster = clusterHash(topology);
-        topology.getTablesList()
-                .forEach(table -> tables.put(table.getName(), new TableRoutes(cluster, topology.getEpoch(), table)));
+        Map<String, Map<Integer, SlotRange>> slots = new HashMap<>();
+        for (var partition : topology.getPartitionsList()) {
+            slots.computeIfAbsent(partition.getTable(), table -> new HashMap<>())
+                    .put(partition.getPartition(), new SlotRange(partition.getFirstSlot(), partition.getLastSlot()));
+        }
+        for (Table table : topology.getTablesList()) {
+            var owners = new SlotMap(slots.getOrDefault(table.getName(), Map.of()));
+            tables.put(table.getName(), new TableRoutes(cluster, topology.getEpoch(), table, owners));
+        }
         for (var partition : topology.getPartitionsList()) {
             TableRoutes routes = tables.get(partition.getTable());
             if (routes != null && partition.getPartition() < routes.routes.length) {
@@ -156,14 +164,16 @@ public final class RoutingTable {
         private final int clusterHash;
         private final long knownEpoch;
         private final Table table;
+        private final SlotMap slots;
         private final PartitionId[] ids;
         private final PartitionRoute[] routes;
         private final String[] entryNodes;
 
-        private TableRoutes(int clusterHash, long knownEpoch, Table table) {
+        private TableRoutes(int clusterHash, long knownEpoch, Table table, SlotMap slots) {
             this.clusterHash = clusterHash;
             this.knownEpoch = knownEpoch;
             this.table = table;
+            this.slots = slots;
             this.ids = new PartitionId[table.getPartitions()];
             this.routes = new PartitionRoute[table.getPartitions()];
             this.entryNodes = new String[table.getPartitions()];
@@ -194,6 +204,10 @@ public final class RoutingTable {
             return ids.length;
         }
 
+        public SlotMap slots() {
+            return slots;
+        }
+
         public PartitionId id(int partition) {
             return ids[partition];
         }
@@ -217,7 +231,7 @@ public final class RoutingTable {
         }
 
         public PartitionId idOf(byte[] key) {
-            return ids[KeyHash.partitionOf(key, ids.length)];
+            return ids[slots.partitionOf(key)];
         }
 
         /** The time to live of values that are set without one. Unsigned; 0: they never expire. */

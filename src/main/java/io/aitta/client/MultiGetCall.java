@@ -2,7 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Unavailable;
-import io.aitta.common.KeyHash;
+import io.aitta.common.SlotMap;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiGetRequest;
@@ -35,9 +35,9 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     }
 
     @Override
-    IntStream partitions(int count) {
+    IntStream partitions(SlotMap slots) {
         return Arrays.stream(wanted)
-                .map(i -> KeyHash.partitionOf(keys.get(i).toByteArray(), count))
+                .map(i -> slots.partitionOf(keys.get(i).toByteArray()))
                 .distinct();
     }
 

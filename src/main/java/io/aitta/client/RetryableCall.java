@@ -5,7 +5,7 @@ import com.google.protobuf.DescriptorProtos.MethodOptions.IdempotencyLevel;
 import com.google.protobuf.Message;
 import io.aitta.client.Router.Place;
 import io.aitta.client.transport.KvMethod;
-import io.aitta.common.KeyHash;
+import io.aitta.common.SlotMap;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
 import io.grpc.MethodDescriptor;
@@ -128,9 +128,9 @@ abstract class RetryableCall<Q, R, T> {
         }
     }
 
-    /** Returns the partitions that the call is about, in a table with this number of partitions. */
-    IntStream partitions(int count) {
-        return IntStream.of(KeyHash.partitionOf(place.key(), count));
+    /** Returns the partitions that the call is about. */
+    IntStream partitions(SlotMap slots) {
+        return IntStream.of(slots.partitionOf(place.key()));
     }
 
     /** A call whose first reply is the result. */

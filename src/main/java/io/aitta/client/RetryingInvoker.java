@@ -6,6 +6,7 @@ import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaException.Unavailable;
 import io.aitta.client.transport.Transport;
 import io.aitta.common.Backoff;
+import io.aitta.common.SlotMap;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetTimeRequest;
@@ -59,7 +60,7 @@ final class RetryingInvoker {
     private final AtomicBoolean begun = new AtomicBoolean();
     private final AtomicBoolean refreshing = new AtomicBoolean();
     /**
-     * The newest epoch of a table in any reply. Until the router has this epoch, its partition counts may be outdated.
+     * The newest epoch of a table in any reply. Until the router has this epoch, its slot maps may be outdated.
      */
     private final AtomicLong newestTableEpoch = new AtomicLong();
 
@@ -161,8 +162,8 @@ final class RetryingInvoker {
         }
         if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {
             String table = call.place.table();
-            int partitions = header.getEpoch() < newestTableEpoch.get() ? 0 : router.partitions(table);
-            seen.addTo(header, table, partitions == 0 ? null : call.partitions(partitions));
+            SlotMap slots = header.getEpoch() < newestTableEpoch.get() ? null : router.slots(table);
+            seen.addTo(header, table, slots == null ? null : call.partitions(slots));
         }
         return header.build();
     }

@@ -1,6 +1,7 @@
 package io.aitta.client;
 
-import io.aitta.common.KeyHash;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Partition;
@@ -42,6 +43,7 @@ final class Router {
 
     /** A table as of one topology. */
     private static final class TableView {
+        final SlotMap slots;
         final int partitions;
         final ReadConsistency defaultConsistency;
         /** The primary of each partition; null: unknown. Replies can change single ones between two topologies. */
@@ -54,8 +56,9 @@ final class Router {
         /** The same for replicas in other zones. */
         final Endpoint[][] far;
 
-        TableView(int partitions, ReadConsistency defaultConsistency) {
-            this.partitions = partitions;
+        TableView(SlotMap slots, ReadConsistency defaultConsistency) {
+            this.slots = slots;
+            this.partitions = slots.ranges().size();
             this.defaultConsistency = defaultConsistency;
             this.primaries = new AtomicReferenceArray<>(partitions);
             this.near = new Endpoint[partitions][0];
@@ -94,10 +97,10 @@ final class Router {
         return view.epoch;
     }
 
-    /** The number of partitions of a table; 0: unknown. */
-    int partitions(String table) {
+    /** The slots of a table's partitions; null: unknown. */
+    SlotMap slots(String table) {
         TableView known = view.tables.get(table);
-        return known == null ? 0 : known.partitions;
+        return known == null ? null : known.slots;
     }
 
     /** The table's default consistency; UNSPECIFIED: unknown. */
@@ -118,7 +121,7 @@ final class Router {
         TableView table = place == null ? null : known.tables.get(place.table);
         Endpoint wanted = null;
         if (table != null) {
-            int partition = KeyHash.partitionOf(place.key, table.partitions);
+            int partition = table.slots.partitionOf(place.key);
             wanted = preference == Preference.NEAREST
                     ? nearest(table, partition, tried, now)
                     : primaryOrReplica(table, partition, tried, now);
@@ -181,11 +184,7 @@ final class Router {
                 }
             }
         }
-        var tables = new HashMap<String, TableView>();
-        for (var table : topology.getTablesList()) {
-            var consistency = table.getOptions().getDefaultReadConsistency();
-            tables.put(table.getName(), new TableView(table.getPartitions(), consistency));
-        }
+        Map<String, TableView> tables = tables(topology);
         for (var partition : topology.getPartitionsList()) {
             TableView table = tables.get(partition.getTable());
             if (table != null && partition.getPartition() < table.partitions) {
@@ -206,6 +205,24 @@ final class Router {
         return unreachable > 0
                 && unreachable
                         >= topology.getNodesList().stream().filter(Router::isUp).count();
+    }
+
+    private static Map<String, TableView> tables(Topology topology) {
+        Map<String, Map<Integer, SlotRange>> slots = new HashMap<>();
+        for (var partition : topology.getPartitionsList()) {
+            slots.computeIfAbsent(partition.getTable(), table -> new HashMap<>())
+                    .put(partition.getPartition(), new SlotRange(partition.getFirstSlot(), partition.getLastSlot()));
+        }
+        var tables = new HashMap<String, TableView>();
+        for (var table : topology.getTablesList()) {
+            var owners = new SlotMap(slots.getOrDefault(table.getName(), Map.of()));
+            if (owners.isComplete()) {
+                tables.put(
+                        table.getName(),
+                        new TableView(owners, table.getOptions().getDefaultReadConsistency()));
+            }
+        }
+        return tables;
     }
 
     private static boolean isUnreachable(Node node) {

@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import io.aitta.common.SlotMap;
 import io.grpc.MethodDescriptor;
 import java.time.Duration;
 import java.util.function.Function;
@@ -43,8 +44,8 @@ record TableScope(
             MethodDescriptor<Q, R> method, KeyRange range, Message.Builder request, Function<R, T> result) {
         return begin(new RetryableCall.Single<>(this, method, range.nearKey(), request, result) {
             @Override
-            IntStream partitions(int count) {
-                return IntStream.range(0, count);
+            IntStream partitions(SlotMap slots) {
+                return slots.partitions();
             }
         });
     }

@@ -4,10 +4,10 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /**
- * Computes the partition of a key. Clients and nodes in any language must agree, so the rule is part of the API
+ * Computes the slot of a key. Clients and nodes in any language must agree, so the rule is part of the API
  * ({@code aitta/v1/kv.proto}) and cannot change. A key has one of {@link #SLOTS} slots: CRC16 of the hash tag, or of
  * the whole key if it has none, modulo the number of slots. Each partition of a table owns a range of consecutive
- * slots. Redis Cluster gives keys the same slots, so its clients find the right node by themselves.
+ * slots ({@link SlotMap}). Redis Cluster gives keys the same slots, so its clients find the right node by themselves.
  *
  * <p>The hash tag is the text between the first '{' and the next '}', if it is not empty. Keys with the same tag are in
  * the same partition.
@@ -20,17 +20,6 @@ public final class KeyHash {
 
     private KeyHash() {}
 
-    /**
-     * The partition that owns the key's slot.
-     *
-     * @param partitions the table's partition count, 1 to {@link #SLOTS}
-     * @return 0 to {@code partitions} minus 1
-     */
-    public static int partitionOf(byte[] key, int partitions) {
-        requirePartitions(partitions);
-        return slotOf(key) * partitions / SLOTS;
-    }
-
     /** The key's slot, 0 to {@link #SLOTS} minus 1. */
     public static int slotOf(byte[] key) {
         int open = indexOf(key, '{', 0);
@@ -39,28 +28,11 @@ public final class KeyHash {
         return crc % SLOTS;
     }
 
-    /**
-     * The first slot that a partition owns. Its last one is before the first slot of the next partition.
-     *
-     * @param partition 0 to {@code partitions}; for {@code partitions}, the result is {@link #SLOTS}
-     * @param partitions the table's partition count, 1 to {@link #SLOTS}
-     */
-    public static int firstSlotOf(int partition, int partitions) {
-        requirePartitions(partitions);
-        return (partition * SLOTS + partitions - 1) / partitions;
-    }
-
     /** The key's hash tag, at least one byte; empty if it has none, so that the whole key is hashed. */
     public static Optional<byte[]> tagOf(byte[] key) {
         int open = indexOf(key, '{', 0);
         int close = open < 0 ? -1 : indexOf(key, '}', open + 1);
         return close > open + 1 ? Optional.of(Arrays.copyOfRange(key, open + 1, close)) : Optional.empty();
-    }
-
-    private static void requirePartitions(int partitions) {
-        if (partitions < 1 || partitions > SLOTS) {
-            throw new IllegalArgumentException("a table has 1 to " + SLOTS + " partitions, not " + partitions);
-        }
     }
 
     private static int indexOf(byte[] bytes, char wanted, int from) {

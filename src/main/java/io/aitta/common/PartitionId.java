@@ -6,7 +6,8 @@ package io.aitta.common;
  *
  * @param table the table's name
  * @param tableEpoch the epoch in which the table was created; 0 only for {@link #META}
- * @param partition 0 to the table's partition count minus 1
+ * @param partition its id within the table, assigned in order from 0. It says nothing about its keys: see
+ *     {@link SlotMap}
  */
 public record PartitionId(String table, long tableEpoch, int partition) implements Comparable<PartitionId> {
     /** The one partition of the system table that holds the topology. */

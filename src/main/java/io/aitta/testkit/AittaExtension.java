@@ -222,11 +222,14 @@ public final class AittaExtension
      */
     public ForkedNode primaryOf(String table, String key) {
         var nodes = nodes();
-        int partitions = client().admin()
-                .describeTable(DescribeTableRequest.newBuilder().setName(table).build())
-                .getTable()
-                .getPartitions();
-        int partition = KeyHash.partitionOf(key.getBytes(StandardCharsets.UTF_8), partitions);
+        int slot = KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
+        var described = client().admin()
+                .describeTable(DescribeTableRequest.newBuilder().setName(table).build());
+        int partition = described.getPartitionsList().stream()
+                .filter(owner -> owner.getFirstSlot() <= slot && slot <= owner.getLastSlot())
+                .findFirst()
+                .orElseThrow()
+                .getPartition();
         var request = DescribePartitionRequest.newBuilder()
                 .setTable(table)
                 .setPartition(partition)

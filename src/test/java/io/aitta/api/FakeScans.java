@@ -2,6 +2,7 @@ package io.aitta.api;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
@@ -64,12 +65,12 @@ public final class FakeScans {
 
     public synchronized void put(String key, Value value) {
         var bytes = ByteString.copyFromUtf8(key);
-        rows(KeyHash.partitionOf(bytes.toByteArray(), partitions)).put(bytes, value);
+        rows(NewTables.partitionOf(bytes.toByteArray(), partitions)).put(bytes, value);
     }
 
     public synchronized void remove(String key) {
         var bytes = ByteString.copyFromUtf8(key);
-        rows(KeyHash.partitionOf(bytes.toByteArray(), partitions)).remove(bytes);
+        rows(NewTables.partitionOf(bytes.toByteArray(), partitions)).remove(bytes);
     }
 
     /** Replaces the contents of a partition. */

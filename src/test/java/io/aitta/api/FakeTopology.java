@@ -1,5 +1,6 @@
 package io.aitta.api;
 
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
@@ -54,10 +55,26 @@ public final class FakeTopology implements TopologySource {
             topology.addPartitions(Partition.newBuilder()
                     .setTable(table)
                     .setPartition(i)
+                    .setFirstSlot(SlotRange.evenPart(i, partitions).first())
+                    .setLastSlot(SlotRange.evenPart(i, partitions).last())
                     .setTerm(1)
                     .addReplicas(Replica.newBuilder().setNode("n2").setRole(Role.ROLE_SECONDARY))
                     .addReplicas(Replica.newBuilder().setNode("n1").setRole(Role.ROLE_PRIMARY)));
         }
+        return topology.build();
+    }
+
+    /** The table "t", whose partition 1 has the slots up to 999 and its primary on n2. Partition 0 has the others. */
+    public static Topology uneven() {
+        var topology = of(1, "t", 2).toBuilder();
+        topology.getPartitionsBuilder(0).setFirstSlot(1_000).setLastSlot(16_383);
+        topology.getPartitionsBuilder(1)
+                .setFirstSlot(0)
+                .setLastSlot(999)
+                .removeReplicas(1)
+                .getReplicasBuilder(0)
+                .setRole(Role.ROLE_PRIMARY);
+        topology.getNodesBuilderList().forEach(node -> node.setRedisEndpoint(node.getId() + ":6379"));
         return topology.build();
     }
 }

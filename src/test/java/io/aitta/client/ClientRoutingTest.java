@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.SingleNodeFixture;
 import io.aitta.api.Eventually;
 import io.aitta.client.transport.GrpcProxy;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.proto.v1.SetResponse;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
@@ -181,7 +181,7 @@ class ClientRoutingTest extends SingleNodeFixture {
     }
 
     private int primaryOf(String key) {
-        return proxy.primaryOf(KeyHash.partitionOf(utf8(key).toByteArray(), PARTITIONS));
+        return proxy.primaryOf(NewTables.partitionOf(utf8(key).toByteArray(), PARTITIONS));
     }
 
     /** Moves every primary to the next node, in a new epoch. */

@@ -2,8 +2,10 @@ package io.aitta.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.api.FakeTopology;
 import io.aitta.client.Router.Place;
 import io.aitta.client.Router.Preference;
+import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Partition;
@@ -34,6 +36,14 @@ class RouterTest {
     private final Router router = router("");
 
     @Test
+    void a_key_goes_to_the_primary_of_the_partition_that_owns_its_slot() {
+        router.learn(FakeTopology.uneven().toBuilder().setEpoch(99).build());
+        var inSlot866 = new Router.Place("t", "hello".getBytes(StandardCharsets.UTF_8));
+        assertThat(router.pick(inSlot866, Router.Preference.PRIMARY, Set.of()))
+                .isEqualTo(Endpoint.parse("10.0.0.2:7400"));
+    }
+
+    @Test
     void whileNothingIsKnownTheGivenEndpointsAreAsked() {
         var fresh = new Router(List.of(node(1), node(2)), "", () -> nanos, this::ping);
         assertThat(picks(fresh, Preference.PRIMARY, Set.of()).keySet()).containsExactlyInAnyOrder(node(1), node(2));
@@ -60,7 +70,7 @@ class RouterTest {
     @Test
     void anOlderTopologyIsIgnored() {
         router.learn(topology(1).toBuilder().setEpoch(0).clearTables().build());
-        assertThat(router.partitions("t")).isEqualTo(1);
+        assertThat(router.slots("t").partitions()).containsExactly(0);
         assertThat(router.epoch()).isEqualTo(1);
     }
 
@@ -236,6 +246,7 @@ class RouterTest {
         }
         topology.addTables(Table.newBuilder().setName("t").setPartitions(1));
         topology.addPartitions(Partition.newBuilder()
+                .setLastSlot(KeyHash.SLOTS - 1)
                 .setTable("t")
                 .addReplicas(replica(1, Role.ROLE_PRIMARY))
                 .addReplicas(replica(2, Role.ROLE_SECONDARY))

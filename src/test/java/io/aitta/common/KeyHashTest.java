@@ -2,15 +2,10 @@ package io.aitta.common;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import net.jqwik.api.ForAll;
-import net.jqwik.api.Property;
-import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class KeyHashTest {
     /** The test vectors of kv.proto. Redis' CLUSTER KEYSLOT gives the same slots. */
@@ -40,46 +35,17 @@ class KeyHashTest {
         assertThat(slot(key)).isEqualTo(crc(key) % KeyHash.SLOTS);
     }
 
-    @Property
-    void everyKeyIsInThePartitionThatOwnsItsSlot(
-            @ForAll byte[] key, @ForAll @IntRange(min = 1, max = KeyHash.SLOTS) int partitions) {
-        int partition = KeyHash.partitionOf(key, partitions);
-        assertThat(partition).isBetween(0, partitions - 1);
-        assertThat(KeyHash.slotOf(key))
-                .isGreaterThanOrEqualTo(KeyHash.firstSlotOf(partition, partitions))
-                .isLessThan(KeyHash.firstSlotOf(partition + 1, partitions));
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3, 7, 16, 1000, 1024, 4095, 4096, KeyHash.SLOTS})
-    void thePartitionsOwnAllSlotsInRangesWhoseSizesDifferByOneAtMost(int partitions) {
-        assertThat(KeyHash.firstSlotOf(0, partitions)).isZero();
-        assertThat(KeyHash.firstSlotOf(partitions, partitions)).isEqualTo(KeyHash.SLOTS);
-        for (int partition = 0; partition < partitions; partition++) {
-            int owned = KeyHash.firstSlotOf(partition + 1, partitions) - KeyHash.firstSlotOf(partition, partitions);
-            assertThat(owned).isBetween(KeyHash.SLOTS / partitions, (KeyHash.SLOTS - 1) / partitions + 1);
-        }
-    }
-
     @Test
     void keysSpreadEvenlyOverAsManyPartitionsAsATableCanHave() {
         int partitions = 4096;
         var keys = new int[partitions];
         for (int i = 0; i < 1000 * partitions; i++) {
-            keys[KeyHash.partitionOf(("user:" + i).getBytes(UTF_8), partitions)]++;
+            keys[NewTables.partitionOf(("user:" + i).getBytes(UTF_8), partitions)]++;
         }
         for (int count : keys) {
             // A random hash has a standard deviation of 32 here.
             assertThat(count).isBetween(800, 1200);
         }
-    }
-
-    @ParameterizedTest
-    @ValueSource(ints = {-1, 0, KeyHash.SLOTS + 1})
-    void aPartitionWithoutASlotIsRejected(int partitions) {
-        assertThatThrownBy(() -> KeyHash.partitionOf(new byte[1], partitions))
-                .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("1 to 16384 partitions");
     }
 
     private static int slot(String key) {

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.node.config.Directories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -108,7 +108,7 @@ class ExamplesIT {
 
     /** The beginning of each line that an example prints. */
     private static List<String> expected(String yes, String no, String transferred) {
-        int partition = KeyHash.partitionOf("greeting".getBytes(StandardCharsets.UTF_8), PARTITIONS);
+        int partition = NewTables.partitionOf("greeting".getBytes(StandardCharsets.UTF_8), PARTITIONS);
         return List.of(
                 "connected: 3 nodes, " + PARTITIONS + " partitions",
                 "get: hello, from partition " + partition,

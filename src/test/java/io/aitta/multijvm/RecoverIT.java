@@ -9,7 +9,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.Consistency;
 import io.aitta.client.VersionedValue;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.NodeState;
@@ -49,7 +49,7 @@ class RecoverIT {
      */
     private record Cast(int partition, NodeProcess survivor, NodeProcess spare, NodeProcess back, NodeProcess gone) {
         boolean hasKey(ByteString key) {
-            return KeyHash.partitionOf(key.toByteArray(), PARTITIONS) == partition;
+            return NewTables.partitionOf(key.toByteArray(), PARTITIONS) == partition;
         }
     }
 

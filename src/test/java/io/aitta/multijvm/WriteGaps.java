@@ -2,7 +2,7 @@ package io.aitta.multijvm;
 
 import com.google.protobuf.ByteString;
 import io.aitta.Await;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.SetResponse;
@@ -61,7 +61,7 @@ final class WriteGaps implements AutoCloseable {
     private static ByteString keyOf(int partition, int partitions) {
         return IntStream.iterate(0, i -> i + 1)
                 .mapToObj(i -> Load.bytes("probe-" + i))
-                .filter(key -> KeyHash.partitionOf(key.toByteArray(), partitions) == partition)
+                .filter(key -> NewTables.partitionOf(key.toByteArray(), partitions) == partition)
                 .findFirst()
                 .orElseThrow();
     }

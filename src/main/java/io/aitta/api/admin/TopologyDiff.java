@@ -73,7 +73,6 @@ public final class TopologyDiff {
     }
 
     private static int compare(Partition first, Partition other) {
-
         int byTable = first.getTable().compareTo(other.getTable());
         return byTable != 0 ? byTable : Integer.compareUnsigned(first.getPartition(), other.getPartition());
     }

@@ -68,7 +68,6 @@ record TopologyService(
     }
 
     private static DiffTopologyResponse between(Topology from, Topology to) {
-
         return DiffTopologyResponse.newBuilder()
                 .setChanges(TopologyDiff.between(
                         PublicTopology.of(from).build(), PublicTopology.of(to).build()))

@@ -1,7 +1,6 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.RoutingTable;
-import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Topology;
 import java.nio.charset.StandardCharsets;
@@ -51,14 +50,12 @@ final class ClusterView {
             return;
         }
         var routes = routing.table(table);
-        int partitions = routes.partitions();
-        for (int partition = 0; partition < partitions; partition++) {
+        routes.slots().ranges().forEach((partition, slots) -> {
             Member master = byId.get(routes.entryNodeOf(partition));
             if (master != null) {
-                int next = KeyHash.firstSlotOf(partition + 1, partitions);
-                add(new Range(KeyHash.firstSlotOf(partition, partitions), next - 1, master));
+                add(new Range(slots.first(), slots.last(), master));
             }
-        }
+        });
     }
 
     /** Adds a range. If it continues the last one and has the same master, both become one range. */
@@ -68,7 +65,7 @@ final class ClusterView {
                 && ranges.get(size - 1).master().equals(range.master())
                 && ranges.get(size - 1).last() + 1 == range.first()) {
             ranges.set(size - 1, new Range(ranges.get(size - 1).first(), range.last(), range.master()));
-        } else if (range.first() <= range.last()) {
+        } else {
             ranges.add(range);
         }
     }

@@ -1,12 +1,12 @@
 package io.aitta.orchestrator.reconciler;
 
-import io.aitta.orchestrator.topology.NodeInfo;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Move.Outcome;
+import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.ReplicaInfo;

@@ -1,10 +1,10 @@
 package io.aitta.orchestrator.reconciler;
 
-import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.common.Backoff;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.Move;
+import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Topology;

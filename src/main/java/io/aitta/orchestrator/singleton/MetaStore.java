@@ -34,8 +34,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.LongStream;
 
 /**
- * Stores the last {@value #EPOCHS_KEPT} epochs in {@code _meta}. {@code head} is the current epoch (8 bytes, big endian),
- * {@code topology/<16 hex digits>} the whole topology of an epoch, and {@code epoch/<16 hex digits>} its
+ * Stores the last {@value #EPOCHS_KEPT} epochs in {@code _meta}. {@code head} is the current epoch (8 bytes, big
+ * endian), {@code topology/<16 hex digits>} the whole topology of an epoch, and {@code epoch/<16 hex digits>} its
  * {@link EpochRecord}.
  *
  * <p>A write moves the head to the next epoch, in one transaction with the rest, and only if the head is still the one

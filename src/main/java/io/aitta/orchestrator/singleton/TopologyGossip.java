@@ -26,8 +26,8 @@ import org.apache.pekko.util.ByteString;
 
 /**
  * Spreads the topology as one register of Distributed Data. The orchestrator writes it to all nodes at once, and gossip
- * brings it to those that missed the write. On each node, this actor passes it on to the {@link TopologyView} and to the
- * copy on disk. A node may skip epochs.
+ * brings it to those that missed the write. On each node, this actor passes it on to the {@link TopologyView} and to
+ * the copy on disk. A node may skip epochs.
  */
 final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
     /** The encoded topology. The register's clock is the epoch, so the newest one wins. */
@@ -86,7 +86,6 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> DistributedData.withReplicatorMessageAdapter(
                 (ReplicatorMessageAdapter<Message, LWWRegister<ByteString>> replicator) -> {
                     replicator.subscribe(KEY, Gossiped::new);
-
                     return new TopologyGossip(context, timers, view, clusterFile);
                 })));
     }

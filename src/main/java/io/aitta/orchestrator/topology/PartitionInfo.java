@@ -1,7 +1,9 @@
 package io.aitta.orchestrator.topology;
 
+import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.PartitionRecord;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Role;
@@ -34,10 +36,13 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         }
     }
 
-    /** A new partition without a primary. */
+    /** A new partition with all slots, and without a primary. */
     public static PartitionInfo bootstrapped(PartitionId id, List<NodeId> voters) {
         var record = PartitionRecord.newBuilder().setTableEpoch(id.tableEpoch());
-        record.getPartitionBuilder().setTable(id.table()).setPartition(id.partition());
+        record.getPartitionBuilder()
+                .setTable(id.table())
+                .setPartition(id.partition())
+                .setLastSlot(KeyHash.SLOTS - 1);
         return placed(record, voters.stream().map(ReplicaInfo::voter).toList(), voters, Optional.empty());
     }
 
@@ -47,6 +52,10 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
 
     public PartitionId id() {
         return id;
+    }
+
+    public SlotRange slots() {
+        return new SlotRange(message().getFirstSlot(), message().getLastSlot());
     }
 
     /** In order of election preference; at least one, no node twice. */
@@ -119,6 +128,12 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         var next = record.toBuilder();
         next.getPartitionBuilder().setTerm(reported.term().value());
         return placed(next, replicas, initialVoters(), Optional.of(reported));
+    }
+
+    public PartitionInfo withSlots(SlotRange slots) {
+        var next = record.toBuilder();
+        next.getPartitionBuilder().setFirstSlot(slots.first()).setLastSlot(slots.last());
+        return new PartitionInfo(next.build());
     }
 
     public PartitionInfo withReplicasWanted(int wanted) {

@@ -1,11 +1,14 @@
 package io.aitta.orchestrator.topology;
 
 import com.google.protobuf.UnknownFieldSet;
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.TableRecord;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
@@ -110,5 +113,10 @@ public final class TableInfo extends RecordView<TableRecord> {
                     "table '" + name() + "' has partitions 0 to " + (partitions() - 1) + ", not " + partition);
         }
         return new PartitionId(name(), createdEpoch().value(), partition);
+    }
+
+    /** A partition of a new table, with an even share of the slots. */
+    public PartitionInfo newPartition(int index, List<NodeId> voters) {
+        return PartitionInfo.bootstrapped(partition(index), voters).withSlots(SlotRange.evenPart(index, partitions()));
     }
 }

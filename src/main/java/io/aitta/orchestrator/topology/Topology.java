@@ -2,6 +2,8 @@ package io.aitta.orchestrator.topology;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -20,7 +22,7 @@ import java.util.TreeMap;
  *
  * <p>Invariants, which the constructor checks: every table has as many partitions as it says, each with its own number
  * and the name of the table; every replica is on a known node; every move is of an existing partition, which holds the
- * replicas that the move names; a partition has at most one move.
+ * replicas that the move names; a partition has at most one move; each slot of a table has one owner.
  */
 public final class Topology {
     /** The topology before anything is known. */
@@ -192,6 +194,7 @@ public final class Topology {
             throw new IllegalArgumentException("table '" + table.name() + "' should have " + table.partitions()
                     + " partitions and has " + held.size());
         }
+        var slots = new HashMap<Integer, SlotRange>();
         for (int number = 0; number < held.size(); number++) {
             PartitionInfo partition = held.get(number);
             if (!partition.id().equals(table.partition(number))) {
@@ -204,6 +207,11 @@ public final class Topology {
                             "partition " + partition.id() + " is on the unknown node " + replica.node());
                 }
             }
+            slots.put(number, partition.slots());
+        }
+        if (!new SlotMap(slots).isComplete()) {
+            throw new IllegalArgumentException(
+                    "the slots of table '" + table.name() + "' have a gap or an overlap: " + slots);
         }
     }
 

@@ -149,8 +149,7 @@ class PublicTopologyTest {
                         infos.get(i % nodes).id(),
                         infos.get((i + 1) % nodes).id(),
                         infos.get((i + 2) % nodes).id());
-                held.add(PartitionInfo.bootstrapped(table.partition(i), voters)
-                        .withPrimary(new Primary(new Term(3), voters.get(0))));
+                held.add(table.newPartition(i, voters).withPrimary(new Primary(new Term(3), voters.get(0))));
             }
             placed.put(table, held);
         });

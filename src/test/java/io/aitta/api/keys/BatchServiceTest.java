@@ -7,7 +7,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.Eventually;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.OpenServer;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -89,7 +89,7 @@ class BatchServiceTest {
                 : CompletableFuture.completedFuture(new Rejection(ErrorReason.NO_PRIMARY, "none yet"));
         List<KeyRead> reads = kv.multiGet(multiGet(keys)).getReadsList();
         for (int i = 0; i < 50; i++) {
-            boolean unreadable = KeyHash.partitionOf(keys.get(i).getBytes(), 16) == 3;
+            boolean unreadable = NewTables.partitionOf(keys.get(i).getBytes(), 16) == 3;
             assertThat(reads.get(i).hasError()).isEqualTo(unreadable);
             assertThat(reads.get(i).getFound()).isEqualTo(!unreadable);
         }

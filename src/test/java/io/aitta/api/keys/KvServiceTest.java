@@ -11,7 +11,7 @@ import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Rejections;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -81,7 +81,7 @@ class KvServiceTest {
         kv.get(get("user:{42}:name")
                 .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                 .build());
-        int partition = KeyHash.partitionOf("42".getBytes(), 16);
+        int partition = NewTables.partitionOf("42".getBytes(), 16);
         assertThat(open.partitions.writes.peek().partition().partition()).isEqualTo(partition);
         assertThat(open.partitions.writes.peek().partition().tableEpoch()).isEqualTo(1);
         assertThat(open.partitions.reads.peek())
@@ -248,7 +248,7 @@ class KvServiceTest {
 
     @Test
     void only_a_client_with_an_older_epoch_gets_the_route() {
-        int partition = KeyHash.partitionOf("k".getBytes(), 16);
+        int partition = NewTables.partitionOf("k".getBytes(), 16);
         var route = PartitionRoute.newBuilder()
                 .setPartition(partition)
                 .setPrimaryNode("n1")

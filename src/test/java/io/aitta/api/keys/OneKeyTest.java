@@ -18,7 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.KvGrpc;
@@ -159,7 +159,7 @@ class OneKeyTest {
 
     @Test
     void every_response_has_the_position_of_its_partition() {
-        int partition = KeyHash.partitionOf("k".getBytes(), 16);
+        int partition = NewTables.partitionOf("k".getBytes(), 16);
         var first = Position.newBuilder()
                 .setPartition(partition)
                 .setIndex(1)

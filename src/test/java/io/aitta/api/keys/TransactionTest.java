@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.rpc.ErrorInfo;
 import io.aitta.api.OpenServer;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.proto.v1.Acknowledgement;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -131,8 +131,8 @@ class TransactionTest {
 
     @Test
     void keys_of_different_partitions_are_rejected_by_name() {
-        int ofA = KeyHash.partitionOf("a".getBytes(), 16);
-        int ofB = KeyHash.partitionOf("b\n'".getBytes(), 16);
+        int ofA = NewTables.partitionOf("a".getBytes(), 16);
+        int ofB = NewTables.partitionOf("b\n'".getBytes(), 16);
         assertThat(ofA).isNotEqualTo(ofB);
         var rejection = rejected(() -> kv.transaction(transaction()
                         .addCompares(compare("a", hasValue("1")))

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -231,7 +231,7 @@ class RedisServerTest {
     void theKeysOfOneCommandAreReadAtOnePointInTime() {
         var keys = IntStream.range(0, 32).mapToObj(i -> "{snapshot}" + i).toList();
         var table =
-                new PartitionId("default", 1, KeyHash.partitionOf("{snapshot}".getBytes(StandardCharsets.UTF_8), 16));
+                new PartitionId("default", 1, NewTables.partitionOf("{snapshot}".getBytes(StandardCharsets.UTF_8), 16));
         var value = new AtomicInteger();
         Runnable change = () -> {
             var next = ByteString.copyFromUtf8("v" + value.incrementAndGet());

@@ -15,7 +15,7 @@ import io.aitta.api.Requests;
 import io.aitta.api.Routing;
 import io.aitta.api.TestCalls;
 import io.aitta.api.keys.RequestValidator;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
@@ -363,7 +363,7 @@ class TagRangeTest {
 
     private static PartitionId partitionOf(String key) {
         return new PartitionId(
-                "default", 1, KeyHash.partitionOf(Requests.utf8(key).toByteArray(), PARTITIONS));
+                "default", 1, NewTables.partitionOf(Requests.utf8(key).toByteArray(), PARTITIONS));
     }
 
     private TreeMap<String, String> contents() {

@@ -10,7 +10,7 @@ import io.aitta.api.FakeScans;
 import io.aitta.api.OpenServer;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -51,7 +51,7 @@ class BackupServiceTest {
     private List<String> put(int count) {
         var keys = new ArrayList<String>();
         for (int i = 0; keys.size() < count; i++) {
-            if (KeyHash.partitionOf(("k" + i).getBytes(java.nio.charset.StandardCharsets.UTF_8), 16) == PARTITION) {
+            if (NewTables.partitionOf(("k" + i).getBytes(java.nio.charset.StandardCharsets.UTF_8), 16) == PARTITION) {
                 scans.put("k" + i, "v" + i);
                 keys.add("k" + i);
             }

@@ -9,7 +9,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Rejections;
 import io.aitta.api.StreamReader;
-import io.aitta.common.KeyHash;
+import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.proto.record.v1.Change;
@@ -46,7 +46,7 @@ class ChangeWatchTest {
     }
 
     private static PartitionId partitionOf(String key) {
-        return partition(KeyHash.partitionOf(key.getBytes(StandardCharsets.UTF_8), PARTITIONS));
+        return partition(NewTables.partitionOf(key.getBytes(StandardCharsets.UTF_8), PARTITIONS));
     }
 
     private void set(String key, String value) {

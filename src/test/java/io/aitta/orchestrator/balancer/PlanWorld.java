@@ -102,7 +102,7 @@ final class PlanWorld {
                     .filter(one -> !one.startsWith("+"))
                     .map(PlanWorld::id)
                     .toList();
-            var partition = PartitionInfo.bootstrapped(table.partition(held.size()), voters);
+            var partition = table.newPartition(held.size(), voters);
             for (String one : all) {
                 partition = one.startsWith("+") ? partition.with(ReplicaInfo.learner(id(one.substring(1)))) : partition;
             }
@@ -121,7 +121,7 @@ final class PlanWorld {
         var table = new TableInfo(name, new Epoch(1), count, replicas);
         var held = new ArrayList<PartitionInfo>();
         for (List<NodeId> place : Placement.place(candidates, replicas, count).orElseThrow()) {
-            held.add(PartitionInfo.bootstrapped(table.partition(held.size()), place));
+            held.add(table.newPartition(held.size(), place));
         }
         tables.put(name, table);
         partitions.put(name, held);

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.orchestrator.balancer.DiskCapacity;
 import io.aitta.orchestrator.balancer.Planner;
 import io.aitta.orchestrator.balancer.SpaceShortage;
@@ -604,6 +605,8 @@ class ReconcilerTest {
     }
 
     private Actions decide() {
+        partitions.replaceAll(partition ->
+                partition.withSlots(SlotRange.evenPart(partition.id().partition(), partitions.size())));
         var table = new TableInfo("t", new Epoch(1), partitions.size(), 3).withBalanceDue(balanceDue);
         var topology = new Topology(new Epoch(epoch), "c", nodes.values(), Map.of(table, partitions), moves, List.of());
         return reconciler.decide(topology, up, unhealthy, capacity, reports, now, 42);

@@ -7,7 +7,6 @@ import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
 import io.aitta.orchestrator.singleton.OrchestratorReply.Done;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -72,7 +71,7 @@ class OrchestratorClientTest {
     private static Topology topology(long epoch, int led) {
         var node = new NodeId("n1");
         var partitions = IntStream.range(0, TABLE.partitions())
-                .mapToObj(number -> PartitionInfo.bootstrapped(TABLE.partition(number), List.of(node)))
+                .mapToObj(number -> TABLE.newPartition(number, List.of(node)))
                 .map(bootstrapped -> bootstrapped.id().partition() < led
                         ? bootstrapped.withPrimary(new Primary(new Term(1), node))
                         : bootstrapped)

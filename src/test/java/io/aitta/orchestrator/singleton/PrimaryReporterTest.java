@@ -6,7 +6,6 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.ReportPrimaries;
 import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -95,7 +94,7 @@ class PrimaryReporterTest {
     }
 
     private static Topology topology(long epoch, long term) {
-        var bootstrapped = PartitionInfo.bootstrapped(TABLE.partition(0), List.of(new NodeId("n1")));
+        var bootstrapped = TABLE.newPartition(0, List.of(new NodeId("n1")));
         return new Topology(
                 new Epoch(epoch),
                 "c",
@@ -104,7 +103,7 @@ class PrimaryReporterTest {
                         TABLE,
                         List.of(
                                 term == 0 ? bootstrapped : bootstrapped.withPrimary(primary(term, "n1")),
-                                PartitionInfo.bootstrapped(TABLE.partition(1), List.of(new NodeId("n1"))))));
+                                TABLE.newPartition(1, List.of(new NodeId("n1"))))));
     }
 
     private static Primary primary(long term, String node) {

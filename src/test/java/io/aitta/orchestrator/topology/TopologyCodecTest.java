@@ -33,16 +33,16 @@ class TopologyCodecTest {
         assertThat(HexFormat.of().formatHex(TopologyCodec.record(topology).toByteArray()))
                 .isEqualTo("080210091a02633122220a160a026e311203683a311a03683a322203683a332a01791204692d6e3118012001"
                         + "22280a200a026e321203683a311a03683a322203683a332a017a3001580160016a026e311204692d6e322a0c"
-                        + "0a026e301204692d6e301809321c0a180a01741002180220052a0608001001180032050a0179100210013a1f"
-                        + "0a130a01741a060a026e3210021a060a026e31100210051a020001280130013a230a1a0a017410011a060a02"
-                        + "6e3110011a060a026e32100320ac02280410051a0100200040044a1b0a150804120174180122026e312a026e"
-                        + "3238024007603c1005180052200a1c0803120174180122026e312a026e323802400a5a037768796028683210"
-                        + "055801");
+                        + "0a026e301204692d6e301809321c0a180a01741002180220052a0608001001180032050a0179100210013a22"
+                        + "0a160a01741a060a026e3210021a060a026e31100248ff3f10051a020001280130013a290a200a017410011a"
+                        + "060a026e3110011a060a026e32100320ac02280440804048ff7f10051a0100200040044a1b0a150804120174"
+                        + "180122026e312a026e3238024007603c1005180052200a1c0803120174180122026e312a026e323802400a5a"
+                        + "037768796028683210055801");
     }
 
     @Test
     void aPartitionRemembersItsTermButNotItsInitialVotersWhenThePrimaryLeaves() {
-        var left = PartitionInfo.bootstrapped(TABLE.partition(0), List.of(N1, N2))
+        var left = TABLE.newPartition(0, List.of(N1, N2))
                 .withPrimary(new Primary(new Term(301), N2))
                 .without(N2);
         var read = new PartitionInfo(left.record());
@@ -54,7 +54,7 @@ class TopologyCodecTest {
     @Test
     void initialVotersAndAnElectedLearnerSurviveANewOrder() {
         var elected = new Primary(new Term(2), new NodeId("n3"));
-        var partition = PartitionInfo.bootstrapped(TABLE.partition(0), List.of(N1, N2))
+        var partition = TABLE.newPartition(0, List.of(N1, N2))
                 .with(ReplicaInfo.learner(elected.node()))
                 .withPrimary(elected)
                 .withOrder(N1, 2);
@@ -113,7 +113,7 @@ class TopologyCodecTest {
                         .limit(replicas)
                         .mapToObj(node -> new NodeId("node-" + node))
                         .toList();
-                held.add(PartitionInfo.bootstrapped(table.partition(held.size()), voters)
+                held.add(table.newPartition(held.size(), voters)
                         .withPrimary(new Primary(new Term(1 + random.nextInt(100)), voters.get(0))));
             }
             next.put(table, held);
@@ -134,10 +134,8 @@ class TopologyCodecTest {
     }
 
     private static Topology withEveryField() {
-        var first = PartitionInfo.bootstrapped(TABLE.partition(0), List.of(N2, N1))
-                .withRecovering(true)
-                .withKeepsLearners(true);
-        var second = PartitionInfo.bootstrapped(TABLE.partition(1), List.of(N1))
+        var first = TABLE.newPartition(0, List.of(N2, N1)).withRecovering(true).withKeepsLearners(true);
+        var second = TABLE.newPartition(1, List.of(N1))
                 .withPrimary(new Primary(new Term(300), N1))
                 .withReplicasWanted(4);
         var plan = PlannedMove.replace(second.id(), N1, N2, MOVE_CAUSE_MANUAL);

@@ -14,7 +14,6 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
@@ -242,7 +241,7 @@ class NodeAgentsTest {
     }
 
     private static Topology topology(Moves moves, List<NodeId> holders) {
-        var moved = PartitionInfo.bootstrapped(P, holders.subList(0, 1));
+        var moved = TABLE.newPartition(P.partition(), holders.subList(0, 1));
         for (NodeId learner : holders.subList(1, holders.size())) {
             moved = moved.with(ReplicaInfo.learner(learner));
         }
@@ -254,8 +253,8 @@ class NodeAgentsTest {
                         TABLE,
                         List.of(
                                 moved,
-                                PartitionInfo.bootstrapped(Q, List.of(N1)),
-                                PartitionInfo.bootstrapped(R, List.of(N2)))),
+                                TABLE.newPartition(Q.partition(), List.of(N1)),
+                                TABLE.newPartition(R.partition(), List.of(N2)))),
                 moves,
                 List.of());
     }

@@ -46,7 +46,6 @@ final class NodeRules {
         }
         NodeInfo known = topology.node(node.id()).orElse(null);
         if (known == null) {
-
             return withBalance(topology, add(topology.toBuilder(), node), true);
         }
         Validation.rejectIf(

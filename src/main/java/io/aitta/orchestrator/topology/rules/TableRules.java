@@ -77,7 +77,7 @@ final class TableRules {
     /** @param placement for each partition its nodes, in order of election preference */
     static TopologyBuilder add(TopologyBuilder next, TableInfo table, List<List<NodeId>> placement) {
         var partitions = IntStream.range(0, placement.size())
-                .mapToObj(i -> PartitionInfo.bootstrapped(table.partition(i), placement.get(i)))
+                .mapToObj(i -> table.newPartition(i, placement.get(i)))
                 .toList();
         return next.put(table, partitions)
                 .describe(

@@ -29,11 +29,7 @@ class AdminCommandRulesTest {
             new Epoch(7),
             "c",
             List.of(TopologyStateTest.node("n1", 1), TopologyStateTest.node("n2", 1), TopologyStateTest.node("n3", 1)),
-            Map.of(
-                    TABLE,
-                    List.of(
-                            PartitionInfo.bootstrapped(TABLE.partition(0), List.of(N1, N3)),
-                            PartitionInfo.bootstrapped(PARTITION, List.of(N1, N2)))));
+            Map.of(TABLE, List.of(TABLE.newPartition(0, List.of(N1, N3)), TABLE.newPartition(1, List.of(N1, N2)))));
 
     @Test
     void aCommandForAPartitionResolvesItsPermanentId() {

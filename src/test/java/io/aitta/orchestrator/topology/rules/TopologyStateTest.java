@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.AdminCommand.AlterTable;
 import io.aitta.orchestrator.topology.AdminCommand.CreateTable;
@@ -421,6 +422,10 @@ class TopologyStateTest {
                                 new TableInfo("_meta", Epoch.ZERO, 1, 1),
                                 List.of(PartitionInfo.bootstrapped(PartitionId.META, List.of(id("n1")))))))
                 .hasMessageContaining("unknown node n1");
+        assertThatThrownBy(() -> topology.toBuilder()
+                        .update(PartitionId.META, meta -> meta.withSlots(new SlotRange(0, 9)))
+                        .build())
+                .hasMessageContaining("a gap or an overlap");
     }
 
     static Topology bootstrapped(String... names) {

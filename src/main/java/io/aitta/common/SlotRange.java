@@ -1,0 +1,22 @@
+package io.aitta.common;
+
+/** The consecutive slots that a partition owns, both ends included. See {@link KeyHash}. */
+public record SlotRange(int first, int last) {
+    public SlotRange {
+        if (first < 0 || last < first || last >= KeyHash.SLOTS) {
+            throw new IllegalArgumentException("not a range of slots: " + first + " to " + last);
+        }
+    }
+
+    /** One of {@code parts} ranges of nearly equal size, as the partitions of a new table get them. */
+    public static SlotRange evenPart(int index, int parts) {
+        if (parts < 1 || parts > KeyHash.SLOTS) {
+            throw new IllegalArgumentException("a table has 1 to " + KeyHash.SLOTS + " partitions, not " + parts);
+        }
+        return new SlotRange(start(index, parts), start(index + 1, parts) - 1);
+    }
+
+    private static int start(int index, int parts) {
+        return (index * KeyHash.SLOTS + parts - 1) / parts;
+    }
+}

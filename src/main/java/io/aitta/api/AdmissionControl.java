@@ -19,7 +19,7 @@ public final class AdmissionControl {
     private final MemoryBudget memory;
     private final AtomicInteger streams = new AtomicInteger();
     private final AtomicInteger pipelines = new AtomicInteger();
-    /** The functions that close the open sessions. */
+    /** Callbacks that close the open sessions. */
     private final Set<Consumer<Boolean>> sessions = ConcurrentHashMap.newKeySet();
 
     private volatile boolean stopping;
@@ -133,7 +133,7 @@ public final class AdmissionControl {
                 .with("limit", limit);
     }
 
-    /** The admission of one request, stream or session. Closing it frees its permit; it may be closed twice. */
+    /** A permit for one request, stream or session. Closing releases it, and is idempotent. */
     public final class Ticket implements AutoCloseable {
         private final AtomicInteger count;
         private final AtomicBoolean closed = new AtomicBoolean();

@@ -41,11 +41,11 @@ public final class ApiException extends RuntimeException {
     private final transient Map<String, String> metadata;
 
     /**
-     * @param reason stable, for programs
+     * @param reason a stable, machine-readable code
      * @param message a human-readable sentence; never contains a value
      * @param field the invalid field of the request; empty if there is none
-     * @param retryMillis the recommended pause before a retry; 0: a retry alone does not help
-     * @param metadata further details for programs
+     * @param retryMillis the recommended delay before a retry; 0 if the error is not retryable
+     * @param metadata machine-readable details
      */
     public ApiException(
             Code code,
@@ -64,8 +64,8 @@ public final class ApiException extends RuntimeException {
     }
 
     /**
-     * Converts any failure to an error of the API. Only unexpected failures are logged. The client gets INTERNAL for
-     * them, without their message, because it could contain anything.
+     * Converts any failure to an API error. Only unexpected failures are logged. They reach the client as INTERNAL,
+     * without the original message, which could contain sensitive data.
      */
     public static ApiException of(Throwable failure) {
         if (failure instanceof CompletionException && failure.getCause() != null) {
@@ -87,7 +87,7 @@ public final class ApiException extends RuntimeException {
         return of(ErrorReason.INTERNAL, "unexpected error; see the log of this node");
     }
 
-    /** Converts a partition's rejection to an error of the API. */
+    /** Converts a partition's rejection to an API error. */
     public static ApiException of(Rejection rejection) {
         return of(rejection.reason(), rejection.message());
     }
@@ -119,7 +119,7 @@ public final class ApiException extends RuntimeException {
         return of(rejected.getReason(), rejected.getMessage()).with(metadata);
     }
 
-    /** Returns the error for a request that needs a value, while the key holds a hash. */
+    /** Returns the error for a value operation on a key that holds a hash. */
     public static ApiException wrongType() {
         return of(ErrorReason.WRONG_TYPE, "the key holds a hash, which only Redis clients can read");
     }
@@ -142,7 +142,7 @@ public final class ApiException extends RuntimeException {
         return new ApiException(code, reason, message, field, retryMillis, context);
     }
 
-    /** Adds the id of the request, by which it is found in the node's log. */
+    /** Adds the request id, which identifies the request in the node's log. */
     public ApiException ofRequest(String id) {
         return and("request_id", id);
     }

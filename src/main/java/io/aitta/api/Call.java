@@ -11,12 +11,12 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * The deadline of a request, and its context for metrics and logs.
  *
  * @param deadlineNanos on {@link System#nanoTime()}'s clock
- * @param memory takes the charge for results that the request collects before it responds; released when it completes
+ * @param memory accounts for results that the request collects before it responds; released when it completes
  */
 public record Call(long deadlineNanos, RequestContext context, Reservation memory) {
     private static final int MAX_TIMEOUT_DIGITS = 8;
 
-    /** A call that charges nothing itself. */
+    /** Creates a call without a memory reservation. */
     public Call(long deadlineNanos, RequestContext context) {
         this(deadlineNanos, context, Reservation.NONE);
     }

@@ -7,8 +7,8 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Logs one line for each request that failed, up to a limit per second. Beyond it, only the number of further errors is
- * logged. A line has the message that the client got, and no values or tokens. Thread-safe.
+ * Logs failed requests, up to a limit per second. Beyond the limit, only the number of suppressed errors is logged. Log
+ * lines contain the message sent to the client, never values or tokens. Thread-safe.
  */
 final class ErrorLog {
     private static final Logger LOG = LoggerFactory.getLogger("io.aitta.requests");

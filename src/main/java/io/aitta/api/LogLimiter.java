@@ -14,7 +14,8 @@ public final class LogLimiter {
     private long suppressed;
 
     /**
-     * @param onSuppressed gets the number of suppressed lines, within the first {@link #tryAcquire()} of a later second
+     * @param onSuppressed receives the number of suppressed lines, during the first {@link #tryAcquire()} of a later
+     *     second
      */
     public LogLimiter(int maxPerSecond, LongConsumer onSuppressed) {
         this.maxPerSecond = maxPerSecond;

@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The heap that the clients of all ports may occupy together ({@code aitta.limits.memory}). Each connection has an
+ * The heap budget shared by the clients of all ports ({@code aitta.limits.memory}). Each connection has an
  * {@link Account}, and charges what it holds to {@link Reservation}s of that account.
  *
  * <p>As the budget fills, pipelines slow down ({@link PipelineWindow}), and then single requests of large consumers are
@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * closed. No connection ever waits for memory that another one holds, so a stalled client cannot block others.
  *
  * <p>Half of the budget is the limit both for connections that have not authenticated, and for the fixed cost of all
- * connections. Beyond either, only unauthenticated connections are evicted. Otherwise a crowd of small connections
+ * connections. Beyond either, only unauthenticated connections are evicted. Otherwise a flood of small connections
  * would make an ordinary client the largest consumer.
  *
  * <p>Thread-safe. A charge takes the lock of its account; only an eviction takes the lock of the budget.
@@ -30,7 +30,7 @@ public final class MemoryBudget {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryBudget.class);
 
     /**
-     * Unauthenticated accounts that differ by less count as equal, so that a newcomer outlives connections that idle.
+     * Unauthenticated accounts are compared at this granularity, so that idle connections are evicted before new ones.
      */
     private static final int SIZE_CLASS_BYTES = 256 << 10;
     /** A connection with one value in transit is never a large consumer. */
@@ -55,7 +55,9 @@ public final class MemoryBudget {
 
     private record Usage(Account account, long bytes, boolean isAuthenticated) {}
 
-    /** @param limitBytes 0: a quarter of the heap, since the collector may need twice the size of a large value */
+    /**
+     * @param limitBytes 0 selects a quarter of the heap, since the collector may need twice the size of a large value
+     */
     public MemoryBudget(long limitBytes) {
         limit = limitBytes == 0 ? Runtime.getRuntime().maxMemory() / 4 : limitBytes;
     }
@@ -84,7 +86,7 @@ public final class MemoryBudget {
         return used.get();
     }
 
-    /** The number of accounts that were evicted since the start. */
+    /** The number of accounts evicted since startup. */
     public long evictions() {
         return evictions.get();
     }
@@ -118,8 +120,8 @@ public final class MemoryBudget {
         if (used.get() <= limit) {
             return Optional.empty();
         }
-        // Another connection frees its memory only when it gets a thread, and meanwhile more can be allocated. So among
-        // large consumers of similar size, the one that is growing right now goes first.
+        // Among large consumers of similar size, evict the one that is allocating right now. Any other connection would
+        // free its memory only when it is next scheduled, and allocation could continue until then.
         Usage own = charged.usage();
         long large = Math.max(limit / 16, MIN_LARGE_BYTES);
         return accounts.stream()
@@ -326,8 +328,9 @@ public final class MemoryBudget {
         }
 
         /**
-         * Sets what drops the charged data when this reservation or its account is closed, in place of an earlier
-         * action. A request that waits for a replica needs this, because it stays reachable after its client is gone.
+         * Sets the callback that drops the charged data when this reservation or its account is closed, replacing any
+         * previous one. A request waiting for a replica needs this, because it stays reachable after its client
+         * disconnects.
          *
          * @param action runs on any thread; must neither block nor charge
          */

@@ -20,7 +20,7 @@ public final class PekkoLogFilter extends TurboFilter {
     @Override
     public FilterReply decide(
             Marker marker, Logger logger, Level level, String format, Object[] arguments, Throwable failure) {
-        // Without a format, the caller only asks whether the level is enabled.
+        // A null format means that the caller is only checking whether the level is enabled.
         boolean isLimited = format != null
                 && level.isGreaterOrEqual(Level.WARN)
                 && level.isGreaterOrEqual(logger.getEffectiveLevel())

@@ -9,8 +9,9 @@ import io.aitta.node.config.LimitSettings;
  * (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998). A pipeline that
  * holds nothing may always proceed.
  *
- * <p>The size of a value is unknown until it is read. Each read in progress counts with an estimate, which starts at
- * the maximum, rises at once and falls slowly. Estimates are not charged to the budget, so they never evict anybody.
+ * <p>The size of a value is unknown until it is read. Each in-flight read is counted at an estimated size, which starts
+ * at the maximum, rises at once and falls slowly. Estimates are not charged to the budget, so they never cause an
+ * eviction.
  */
 public final class PipelineWindow {
     /** Enough to keep the replicas busy. More would only lengthen their queues. */

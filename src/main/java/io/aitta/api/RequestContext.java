@@ -13,14 +13,11 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The context of one request in progress, which {@link RequestRecorder} needs for metrics and logs when the request
- * completes. Each step of the request adds what it knows.
+ * The per-request data that {@link RequestRecorder} needs for metrics and logs. It is filled in as the request is
+ * processed.
  */
 public final class RequestContext {
-    /**
-     * The first part of the ids that this node gives to requests without an id. It is random, so that different
-     * processes give different ids.
-     */
+    /** The prefix of generated request ids. It is random, so that ids from different processes do not collide. */
     private static final String PROCESS =
             String.format(Locale.ROOT, "%08x", ThreadLocalRandom.current().nextInt());
 
@@ -42,12 +39,12 @@ public final class RequestContext {
 
     /** The encoded operation of a write to one partition; null for other requests. */
     private byte[] write;
-    /** Null until it is first needed. */
+    /** Generated lazily. */
     private String requestId;
     /** Null if the primary has not reported them. */
     private volatile WriteStages stages;
 
-    /** A request for which the client gave no id and no trace. */
+    /** Creates a context without a client-supplied request id or trace. */
     public RequestContext(RequestMetrics.Operation operation, long begunNanos) {
         this(operation, RequestIds.UNKNOWN, begunNanos);
     }
@@ -58,7 +55,7 @@ public final class RequestContext {
         this.begunNanos = begunNanos;
     }
 
-    /** The client's id for the request. If the client gave none, the first call creates one. */
+    /** Returns the client-supplied request id, or generates one on first use. */
     public String requestId() {
         if (origin.requestId() != null) {
             return origin.requestId();
@@ -104,7 +101,7 @@ public final class RequestContext {
         return partition;
     }
 
-    /** The key of a request for one key; empty for others. */
+    /** The key of a single-key request; empty for other requests. */
     Optional<ByteString> key() {
         if (key != null) {
             return Optional.of(UnsafeByteOperations.unsafeWrap(key));

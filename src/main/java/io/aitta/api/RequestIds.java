@@ -5,8 +5,8 @@ import org.apache.pekko.http.javadsl.model.HttpHeader;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * The ids in a request's headers, by which the logs of client and node can be matched. In a streaming session they
- * apply to all calls.
+ * The ids from a request's headers, used to correlate client and server logs. In a streaming session they apply to all
+ * calls.
  *
  * @param requestId the header {@code x-request-id}; null if missing or unsuitable for a log
  * @param traceparent the header of that name (W3C Trace Context), well-formed; null if missing
@@ -16,8 +16,8 @@ public record RequestIds(String requestId, String traceparent) {
 
     private static final Pattern REQUEST_ID = Pattern.compile("[A-Za-z0-9_.:-]{1,64}");
     /**
-     * Version, trace id, parent id, flags. Versions after 00 may have more at their end, after a dash. Version ff and
-     * ids that are 0 are invalid.
+     * Version, trace id, parent id, flags. Versions after 00 may append more fields after a dash. Version ff and
+     * all-zero ids are invalid.
      */
     private static final Pattern TRACEPARENT = Pattern.compile(
             "(?!ff|00.{54})[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-.*)?", Pattern.DOTALL);
@@ -30,7 +30,7 @@ public record RequestIds(String requestId, String traceparent) {
         return origin;
     }
 
-    /** Adds the information of a header. */
+    /** Adds the id that a header carries, if any. */
     RequestIds with(HttpHeader header) {
         String name = header.lowercaseName();
         if (name.equals("traceparent") && TRACEPARENT.matcher(header.value()).matches()) {

@@ -12,8 +12,8 @@ import io.aitta.proto.v1.OptionsProto;
 import java.util.Locale;
 
 /**
- * Records every client request when it completes: counts it and, if there is a reason, logs it, keeps it in the list of
- * slow requests, and traces it. Thread-safe.
+ * Records each completed client request in the metrics and, where applicable, in the log, the slow log and a trace.
+ * Thread-safe.
  */
 public final class RequestRecorder {
     private final RequestMetrics metrics;
@@ -29,7 +29,7 @@ public final class RequestRecorder {
     }
 
     /**
-     * The metrics of a method, under a name such as {@code multi_get}. Names of health checks begin with their service.
+     * The metrics of a method, under a name such as {@code multi_get}. Names of health checks start with their service.
      */
     public RequestMetrics.Operation operation(MethodDescriptor method) {
         boolean isOurs = method.getFile().getPackage().startsWith("aitta.");
@@ -64,7 +64,7 @@ public final class RequestRecorder {
         ended(context, outcome, error.reason().name(), nanos);
     }
 
-    /** Counts a stream that has closed. Its duration is not measured, because the client decides it. */
+    /** Counts a stream that has closed. Its duration is not measured, because the client controls it. */
     public void streamDone(RequestContext context) {
         context.operation.streamEnded(Outcome.OK);
     }
@@ -106,7 +106,7 @@ public final class RequestRecorder {
 
     private static Outcome outcome(ApiException error) {
         return switch (error.code()) {
-            // A request that is too large fails at every attempt.
+            // An oversized request fails on every attempt, so it does not count as overload.
             case RESOURCE_EXHAUSTED -> error.retryMillis() > 0 ? Outcome.OVERLOADED : Outcome.REJECTED;
             case UNAVAILABLE -> Outcome.UNAVAILABLE;
             case DEADLINE_EXCEEDED -> Outcome.LATE;

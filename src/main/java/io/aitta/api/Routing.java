@@ -18,10 +18,7 @@ public final class Routing {
         return topology;
     }
 
-    /**
-     * Returns the routing table of the current topology. Two threads may create the same table at the same time. This
-     * only costs a little time.
-     */
+    /** Returns the routing table of the current topology. Two threads may race to build it, which is harmless. */
     public RoutingTable now() {
         Topology current = topology.current();
         RoutingTable known = table;
@@ -35,10 +32,10 @@ public final class Routing {
     /**
      * The destination of a request for one partition.
      *
-     * @param knownEpoch the epoch that the client knows; 0: none
+     * @param knownEpoch the epoch that the client knows; 0 if none
      */
     public record Target(Routing routing, PartitionId partition, long knownEpoch) {
-        /** @param index the partition's log index at which the request was done */
+        /** @param index the partition's log index at which the request was executed */
         public ResponseHeader header(long index) {
             return routing.now().header(knownEpoch, partition, index);
         }

@@ -66,7 +66,8 @@ public final class RoutingTable {
     }
 
     /**
-     * Empty if this node reaches no majority: it is probably cut off itself, and must not keep clients from the others.
+     * Empty if this node cannot reach a majority: it is probably the isolated one, and must not steer clients away from
+     * the others.
      */
     private static Set<String> unreachable(Topology topology) {
         long unreachable = count(topology, NodeState.NODE_STATE_UNREACHABLE);
@@ -128,7 +129,7 @@ public final class RoutingTable {
     }
 
     /**
-     * @param knownEpoch the epoch that the client knows; 0: none, so it needs no route
+     * @param knownEpoch the epoch that the client knows; 0 if none, in which case no route is included
      * @param index the partition's log index
      */
     public ResponseHeader header(long knownEpoch, PartitionId partition, long index) {
@@ -212,13 +213,13 @@ public final class RoutingTable {
             return ids[partition];
         }
 
-        /** The id of the node with a partition's primary; empty: it is unknown or unreachable. */
+        /** The id of the node with a partition's primary; empty if it is unknown or unreachable. */
         public String primaryOf(int partition) {
             return routes[partition] == null ? "" : routes[partition].getPrimaryNode();
         }
 
         /**
-         * The id of the node to which clients should send a partition's requests; empty: there is none. Without an
+         * The id of the node to which clients should send a partition's requests; empty if there is none. Without an
          * orchestrator, the topology keeps naming a lost primary. Then this is a reachable voter, which forwards to the
          * newly elected one.
          */
@@ -234,14 +235,14 @@ public final class RoutingTable {
             return ids[slots.partitionOf(key)];
         }
 
-        /** The time to live of values that are set without one. Unsigned; 0: they never expire. */
+        /** The time to live of values that are set without one. Unsigned; 0 if they never expire. */
         public long defaultTimeToLiveMillis() {
             return table.getOptions().getDefaultTimeToLiveMillis();
         }
 
         /**
-         * The consistency of reads that specify none. If this node does not know the table's level, it is STRONG, the
-         * safest one.
+         * The default read consistency. Falls back to STRONG, the safest level, if this node does not recognize the
+         * table's setting.
          */
         public ReadConsistency defaultConsistency() {
             return switch (table.getOptions().getDefaultReadConsistency()) {

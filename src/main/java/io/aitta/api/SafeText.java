@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Prepares text from clients to be shown: short, and without control characters. */
+/** Sanitizes client-supplied text for display: limited in length, and free of control characters. */
 public final class SafeText {
     private static final int MAX_SHOWN = 80;
     /** The maximum number of bytes that are shown. Each may take four characters. */
@@ -22,7 +22,7 @@ public final class SafeText {
     }
 
     /**
-     * Lists the names that exist, for an error about one that does not: "there are: a, b, ... (7)".
+     * Lists the existing names for a not-found error: "there are: a, b, ... (7)".
      *
      * @param max the maximum number of names in the text
      */
@@ -33,7 +33,7 @@ public final class SafeText {
                         + (names.size() > max ? ", ... (" + names.size() + ")" : "");
     }
 
-    /** A key: printable ASCII as it is, all else, quotes and backslashes as {@code \xHH}. */
+    /** Formats a key, escaping quotes, backslashes and everything but printable ASCII as {@code \xHH}. */
     public static String escaped(ByteString key) {
         var shown = new StringBuilder();
         for (int i = 0; i < Math.min(key.size(), BYTES_SHOWN); i++) {

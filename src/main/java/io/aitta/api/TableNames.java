@@ -5,7 +5,7 @@ import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.util.regex.Pattern;
 
-/** Checks the names of tables. Names that begin with '_' belong to the system. */
+/** Validates table names. Names that start with '_' are reserved for the system. */
 public final class TableNames {
     private static final int TABLES_SHOWN = 5;
     private static final Pattern LEGAL = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");

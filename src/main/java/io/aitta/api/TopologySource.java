@@ -12,7 +12,7 @@ public interface TopologySource {
     Topology current();
 
     /**
-     * Informs a listener of all later changes. Several quick changes may be reported as one.
+     * Subscribes to topology changes. Changes in quick succession may be coalesced.
      *
      * @param listener called by any thread; must not block
      * @return closing it cancels the subscription; idempotent

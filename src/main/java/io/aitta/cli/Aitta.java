@@ -53,16 +53,14 @@ public final class Aitta extends GlobalOptions {
             status = cli.run(args);
         }
         if (missingArchive.isPresent() && (status == ExitStatus.DONE || status == ExitStatus.NOT_FOUND)) {
-            // Most classes are gRPC's and Netty's, so only a command that has reached a node is representative.
+            // Most loaded classes come from gRPC and Netty, so only a command that contacted a node yields a
+            // representative class list.
             missingArchive.get().write(NettyChannelBuilder.class, io.err(), io.terminal());
         }
         System.exit(status);
     }
 
-    /**
-     * Turns off the log output of libraries. It would appear between the command's own messages on stderr, which
-     * already report every error.
-     */
+    /** Disables library logging, which would clutter stderr. Commands already report every error themselves. */
     private static void keepLibrariesQuiet() {
         InternalLoggerFactory.setDefaultFactory(JdkLoggerFactory.INSTANCE);
         Logger.getLogger("").setLevel(Level.OFF);

@@ -38,7 +38,7 @@ import picocli.CommandLine.TypeConversionException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /**
- * Runs command lines, one after the other, with shared clients. Both the process and the prompt use it. A command that
+ * Runs command lines sequentially, with shared clients. It serves both one-shot commands and the REPL. A command that
  * fails prints one sentence and returns its exit status; it never throws. Not thread-safe.
  */
 final class Cli implements AutoCloseable {
@@ -48,7 +48,7 @@ final class Cli implements AutoCloseable {
     private static final int MAX_STACK_FRAMES = 4;
 
     static {
-        // Otherwise picocli searches all jars for Groovy, and builds converters for types that no option has.
+        // Otherwise picocli searches all jars for Groovy, and builds converters for types that no option uses.
         System.setProperty("picocli.disable.closures", "true");
         System.setProperty("picocli.converters.excludes", "java.sql.*,java.time.*");
     }
@@ -75,7 +75,7 @@ final class Cli implements AutoCloseable {
         return new Cli(io, defaults, true);
     }
 
-    /** Runs one command line that is split into words. */
+    /** Runs a command line that has already been split into words. */
     int run(String... words) {
         int status = execute(commandLineFor(words), words);
         Optional<String> problem = flush();
@@ -130,20 +130,18 @@ final class Cli implements AutoCloseable {
         return commandLineFor();
     }
 
-    /**
-     * Returns a model that can parse these words. It is new each time, because picocli keeps the parsed values in it.
-     */
+    /** Builds a picocli model for these words. Models cannot be reused, because they hold the parsed values. */
     CommandLine commandLineFor(String... words) {
         var root = new CommandLine(new Aitta());
         Subcommands.addTo(root, prompt, words);
-        // Arguments are taken as typed: '@alice' is not a file of arguments, '-temp' is not '-t emp', and the word
-        // after '--if-value' is always its value.
+        // Arguments are taken literally: '@alice' is not an argument file, '-temp' is not '-t emp', and the word after
+        // '--if-value' is always its value.
         root.setExpandAtFiles(false);
         root.setPosixClusteredShortOptionsAllowed(false);
         root.setAllowOptionsAsOptionParameters(true);
         CommandLine serve = root.getSubcommands().get("serve");
         if (serve != null) {
-            // This command takes no keys or values, and -Dkey=value is how Java users write it.
+            // Allow the familiar -Dkey=value syntax. This is safe because serve takes no keys or values as operands.
             serve.setPosixClusteredShortOptionsAllowed(true);
         }
         root.registerConverter(Path.class, Cli::path);
@@ -253,7 +251,7 @@ final class Cli implements AutoCloseable {
         return fail(command, ExitStatus.OUTCOME_UNKNOWN, "internal error; please report it: " + describeBug(e));
     }
 
-    /** Describes an unexpected exception in one line, with the lines of Aitta's code that led to it. */
+    /** Describes an unexpected exception in one line, with the stack frames from Aitta's own code. */
     private static String describeBug(Throwable failure) {
         Throwable cause = failure;
         while (cause.getCause() != null) {

@@ -19,7 +19,7 @@ final class NameCache {
     private final Supplier<CompletionStage<List<String>>> cluster;
     private final LongSupplier nanoClock;
     private final AtomicBoolean fetching = new AtomicBoolean();
-    /** The last names; null before the first response. */
+    /** The most recently fetched names; null before the first response. */
     private volatile Response response;
 
     /** @param cluster fetches the names without blocking */
@@ -41,7 +41,7 @@ final class NameCache {
 
     private void fetch() {
         cluster.get().whenComplete((names, failure) -> {
-            // Commands report such failures. For completion, old names are better than none.
+            // Commands report such failures. For completion, stale names are better than none.
             List<String> before = response == null ? List.of() : response.names;
             response = new Response(failure == null ? List.copyOf(names) : before, nanoClock.getAsLong());
             fetching.set(false);

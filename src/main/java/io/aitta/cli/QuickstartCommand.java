@@ -52,8 +52,8 @@ final class QuickstartCommand extends CliCommand {
     private static final int MAX_NODES = 16;
     private static final String NODE_OPTIONS = "-Xms256m -Xmx512m -Xmn160m";
     /**
-     * Turns off the JVM's C2 compiler. With it, nodes do about 50 % more writes after a minute, but until then
-     * it uses CPU time that they need.
+     * Disables the C2 compiler. It raises write throughput by about 50 % after a minute, but competes with the nodes
+     * for CPU until then.
      */
     private static final String C1_ONLY = " -XX:TieredStopAtLevel=1";
 
@@ -109,7 +109,7 @@ final class QuickstartCommand extends CliCommand {
         }
         if (archiver.isAlive()) {
             io().err().println("writing CDS archives, once, to start faster from now on ...");
-            // Now rather than at exit, so that both archives are written at the same time.
+            // Write this archive now rather than at exit, so that both are written in parallel.
             CdsArchive.recordedByThisJvm().ifPresent(own -> own.write(LocalCluster.class, io().err(), false));
             archiver.join();
         }

@@ -100,7 +100,7 @@ final class ReplCommands {
             if (!shell.equals("bash") && !shell.equals("zsh")) {
                 throw CommandException.badInput("there is a script for bash and for zsh, not for " + Text.quote(shell));
             }
-            // One script for both shells: it finds out which one reads it.
+            // The same script works for both shells, and detects which one is running it.
             printText(AutoComplete.bash(spec.root().name(), spec.root().commandLine()));
             return ExitStatus.DONE;
         }

@@ -87,7 +87,7 @@ final class ReplLoop {
                 .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
                 .build();
         Thread running = Thread.currentThread();
-        // This handler is for running commands. While a line is read, the line reader has its own.
+        // This handler interrupts a running command. The line reader installs its own while it reads input.
         terminal.handle(Terminal.Signal.INT, signal -> running.interrupt());
         boolean more = true;
         while (more) {
@@ -101,8 +101,8 @@ final class ReplLoop {
     }
 
     /**
-     * Creates the history file with access for its owner only, because it contains the values that the user has set.
-     * The line reader would let others read it.
+     * Creates the history file with owner-only permissions, because it contains values that the user has set. The line
+     * reader would make it readable by others.
      */
     private static void keepPrivate(Path history) {
         try {

@@ -67,7 +67,7 @@ final class Subcommands {
     private static final Set<String> ONLY_AT_A_PROMPT = Set.of("use");
     private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "repl");
 
-    /** These print something about all other commands. */
+    /** Commands that need the models of all other commands. */
     private static final Set<String> NEED_ALL = Set.of("help", "completion");
 
     private Subcommands() {}

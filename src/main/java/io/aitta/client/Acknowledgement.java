@@ -7,7 +7,7 @@ public enum Acknowledgement {
     /**
      * As soon as the write is in the primary's log. It MAY BE LOST if the primary fails. The response comes before the
      * result is known: it has version 0, no previous value and no number, and a condition may still fail. The write is
-     * not sent again after an unknown outcome. Under load, a node may acknowledge it as with {@link #QUORUM}. Range
+     * not retried after an unknown outcome. Under load, a node may acknowledge it as with {@link #QUORUM}. Range
      * deletes always behave that way.
      */
     FAST

@@ -14,8 +14,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Connects the generated blocking stub of {@code aitta.v1.Admin} with this client, so that its calls have routing,
- * retries, a deadline and {@link AittaException}s. Thread-safe.
+ * Adapts the generated blocking stub of {@code aitta.v1.Admin} to this client, so that its calls have routing, retries,
+ * a deadline and {@link AittaException}s. Thread-safe.
  *
  * <p>{@code halfClose} sends the request and waits for the response on the calling thread. An {@link AittaException}
  * that is thrown there reaches the caller unchanged. A gRPC status would reach it as a

@@ -20,7 +20,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * A connection to a cluster. Make one for a program, share it between threads, and close it at the end. Thread-safe.
+ * A connection to a cluster. Create one per application, share it between threads, and close it on shutdown.
+ * Thread-safe.
  *
  * <pre>{@code
  * try (AittaClient client = AittaClient.builder().endpoints("127.0.0.1:7400,127.0.0.1:7410").build()) {
@@ -31,16 +32,16 @@ import java.util.function.Consumer;
  * }</pre>
  *
  * <p>The client learns the topology from the nodes. It sends each call to the node that is primary for the key, and to
- * another node if that one does not respond. A write whose response was lost is sent again, and not applied again. A
+ * another node if that one does not respond. A write whose response was lost is retried, but never applied twice. A
  * call that has not succeeded by its deadline fails with an {@link AittaException}. Nothing is sent before the first
  * call.
  */
 public final class AittaClient implements AutoCloseable {
-    /** The deadline of calls, retries included, unless another is given. */
+    /** The default deadline of a call, including retries. */
     public static final Duration DEFAULT_DEADLINE = Duration.ofSeconds(5);
     /**
-     * The maximum number of retries per second on average, for all calls of a client together. After a quiet time, five
-     * times as many are allowed.
+     * The default limit on the average retry rate, shared by all calls of a client. After an idle period, a burst of
+     * five times as many retries is allowed.
      */
     public static final int DEFAULT_RETRIES_PER_SECOND = 200;
 
@@ -52,7 +53,8 @@ public final class AittaClient implements AutoCloseable {
     private final Duration deadline;
 
     private AittaClient(Builder builder) {
-        // Never shut down, because calls that fail on closing still need it. Its threads exit when they are idle.
+        // Never shut down, because the calls that fail when the client closes still need it. Its threads exit when they
+        // are idle.
         var executor = new ThreadPoolExecutor(
                 2, 2, 5, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemons("aitta-client-"));
         executor.allowCoreThreadTimeOut(true);
@@ -73,7 +75,8 @@ public final class AittaClient implements AutoCloseable {
     }
 
     /**
-     * The keys of a table. Nothing is sent yet. If the table does not exist, the first call fails with TABLE_NOT_FOUND.
+     * Returns a handle to a table, without contacting the cluster. If the table does not exist, the first call fails
+     * with TABLE_NOT_FOUND.
      */
     public AittaTable table(String name) {
         return new AittaTable(
@@ -82,11 +85,11 @@ public final class AittaClient implements AutoCloseable {
 
     /**
      * Administration: every operation of the service {@code aitta.v1.Admin}, as {@code admin.proto} defines it. Each
-     * method waits for its response and throws {@link AittaException}. {@code withDeadlineAfter} sets another deadline.
+     * method waits for its response and throws {@link AittaException}. {@code withDeadlineAfter} overrides the
+     * deadline.
      *
-     * <p>If a response was lost, the client repeats requests that only read and changes that may be made twice. Other
-     * changes then fail with {@link AittaException.OutcomeUnknown}. This takes a node out of service while clients keep
-     * working:
+     * <p>If a response was lost, the client retries read-only requests and idempotent changes. Other changes then fail
+     * with {@link AittaException.OutcomeUnknown}. This example takes a node out of service while clients keep working:
      *
      * <pre>{@code
      * client.admin().drainNode(DrainNodeRequest.newBuilder().setNode("n2").build());
@@ -102,19 +105,19 @@ public final class AittaClient implements AutoCloseable {
     }
 
     /**
-     * Asks a node for the cluster's time. Expiry times and the times of changes refer to that clock, which may differ
-     * from this machine's.
+     * Fetches the cluster time. Expiry times and change timestamps are based on that clock, which may differ from the
+     * local one.
      */
     public AittaFuture<Instant> clusterTime() {
         return calls.clusterTime(deadline);
     }
 
     /**
-     * Follows the topology: the listener gets the current one, and a new one after each change, until the watch is
-     * closed. A node's state can change without a new epoch. If changes come faster than the listener takes them, some
-     * are left out, but never the last.
+     * Watches the topology. The listener receives the current topology, and then each update until the watch is closed.
+     * A node's state can change without a new epoch. A slow listener may miss intermediate updates, but always receives
+     * the latest.
      *
-     * @param listener called on a thread of the client, one call at a time
+     * @param listener called on a client thread, one call at a time
      */
     public Watch watchTopology(Consumer<Topology> listener) {
         var watch = new TopologyWatch(transport, router, timer, topology -> {
@@ -128,7 +131,7 @@ public final class AittaClient implements AutoCloseable {
     /**
      * Reads one partition as of one log index, for a backup. Close the stream after use.
      *
-     * @param after the end position of an earlier backup: only later changes are read; empty: everything is read
+     * @param after the end position of an earlier backup: only later changes are read; empty to read everything
      */
     public PartitionStream readPartition(String table, int partition, Optional<BackupPosition> after) {
         return new PartitionStream(transport, router, table, partition, after);
@@ -164,7 +167,7 @@ public final class AittaClient implements AutoCloseable {
         void close();
     }
 
-    /** Collects the settings of a client. Not thread-safe. */
+    /** Configures and builds a client. Not thread-safe. */
     public static final class Builder {
         private List<Endpoint> endpoints = List.of();
         private String zone = "";
@@ -175,7 +178,10 @@ public final class AittaClient implements AutoCloseable {
 
         private Builder() {}
 
-        /** Some nodes of the cluster: {@code host:port}, separated by commas. The client finds the others itself. */
+        /**
+         * Sets the bootstrap nodes, as a comma-separated list of {@code host:port}. The client discovers the other
+         * nodes.
+         */
         public Builder endpoints(String commaSeparated) {
             return endpoints(Endpoint.parseList(commaSeparated));
         }
@@ -186,24 +192,24 @@ public final class AittaClient implements AutoCloseable {
         }
 
         /**
-         * The zone of this client, by the name that nodes have for it. Reads that any replica may serve go to this zone
-         * if they can.
+         * Sets the client's zone, using the name configured on the nodes. Reads that any replica may serve prefer this
+         * zone.
          */
         public Builder zone(String zone) {
             this.zone = zone;
             return this;
         }
 
-        /** Encrypts connections. The nodes need certificates that Java's trust store accepts. */
+        /** Enables TLS, verifying the nodes' certificates against the JVM's default trust store. */
         public Builder tls() {
             credentials = credentials.withTls(null);
             return this;
         }
 
         /**
-         * Encrypts connections.
+         * Enables TLS.
          *
-         * @param trusted a PEM file with the certificates that sign those of the nodes
+         * @param trusted a PEM file with the trusted CA certificates
          * @throws IllegalArgumentException if the file cannot be read
          */
         public Builder tls(Path trusted) {
@@ -212,8 +218,8 @@ public final class AittaClient implements AutoCloseable {
         }
 
         /**
-         * Sends a token with every call, as {@code authorization: Bearer}. It is never printed. Encrypt connections
-         * too: else the network can read it.
+         * Sends a token with every call, as {@code authorization: Bearer}. It is never printed. Enable TLS as well, or
+         * the token is sent in plaintext.
          *
          * @param token printable ASCII characters without spaces
          */
@@ -222,15 +228,15 @@ public final class AittaClient implements AutoCloseable {
             return this;
         }
 
-        /** The longest time for a call, retries included; above zero. See {@link #DEFAULT_DEADLINE}. */
+        /** Sets the deadline for each call, including retries. Must be positive. See {@link #DEFAULT_DEADLINE}. */
         public Builder deadline(Duration deadline) {
             this.deadline = checkDeadline(deadline);
             return this;
         }
 
         /**
-         * See {@link #DEFAULT_RETRIES_PER_SECOND}. 0: no retries, except if a node cannot be reached or the session is
-         * full.
+         * See {@link #DEFAULT_RETRIES_PER_SECOND}. 0 disables retries, except if a node cannot be reached or the
+         * session is full.
          */
         public Builder retriesPerSecond(int retriesPerSecond) {
             if (retriesPerSecond < 0) {
@@ -241,8 +247,8 @@ public final class AittaClient implements AutoCloseable {
         }
 
         /**
-         * Whether calls about keys share one stream to each node. That is the default; single gRPC calls cost much
-         * more. The results are the same.
+         * Sets whether key operations are multiplexed over one stream per node. Enabled by default, because unary gRPC
+         * calls are much more expensive. The results are the same.
          */
         public Builder pipelining(boolean pipelining) {
             this.pipelining = pipelining;

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 
 /**
- * The reason why a call did not succeed. After {@link Rejected} and {@link Unavailable} nothing has changed. After
+ * Thrown when a call fails. After {@link Rejected} and {@link Unavailable} nothing has changed. After
  * {@link OutcomeUnknown} the change may have been made, or may still be made. The client throws these exceptions; the
  * constructors are public so that tests of other code can throw them too.
  */
@@ -18,7 +18,7 @@ public abstract sealed class AittaException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     private final ErrorReason reason;
-    /** Null: a retry does not help. */
+    /** Null if the error is not retryable. */
     private final transient Duration retryAfter;
 
     private AittaException(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
@@ -28,8 +28,7 @@ public abstract sealed class AittaException extends RuntimeException {
     }
 
     /**
-     * Returns the reason why a future has failed, without the exceptions in which
-     * {@link java.util.concurrent.CompletableFuture} wraps it. A failure of the client itself becomes an
+     * Unwraps the failure of a {@link java.util.concurrent.CompletableFuture}. An internal client error becomes an
      * {@link OutcomeUnknown}.
      */
     public static AittaException of(Throwable failure) {
@@ -41,7 +40,7 @@ public abstract sealed class AittaException extends RuntimeException {
         return cause instanceof AittaException known ? known : new OutcomeUnknown("the client failed: " + cause, cause);
     }
 
-    /** The reason, for programs; UNRECOGNIZED if the node is newer than this client. The message is for people. */
+    /** The machine-readable reason; UNRECOGNIZED if a newer node sent one that this client does not know. */
     public final ErrorReason reason() {
         return reason;
     }
@@ -52,14 +51,14 @@ public abstract sealed class AittaException extends RuntimeException {
         return isKnown ? getMessage() + " (" + reason + ")" : getMessage();
     }
 
-    /** The shortest pause before a retry; empty if a retry does not help. */
+    /** The minimum delay before a retry; empty if the error is not retryable. */
     public final Optional<Duration> retryAfter() {
         return Optional.ofNullable(retryAfter);
     }
 
     /**
-     * Returns the error of the whole call if this is the error of its last attempt and an earlier one got no response.
-     * The outcome is then unknown, unless the earlier attempt must have failed in the same way.
+     * Returns the error to report when the last attempt failed with this error and an earlier one got no response. The
+     * outcome is then unknown, unless the earlier attempt must have failed in the same way.
      */
     public final AittaException afterLostTry() {
         return this instanceof OutcomeUnknown || this instanceof Rejected rejected && rejected.isForGood()
@@ -68,13 +67,13 @@ public abstract sealed class AittaException extends RuntimeException {
                         "an earlier attempt got no response, and the last one failed: " + getMessage(), this);
     }
 
-    /** Nothing has changed. A retry alone does not help, unless the kind is {@link Kind#EXHAUSTED}. */
+    /** The call had no effect. Retrying it unchanged will not help, unless the kind is {@link Kind#EXHAUSTED}. */
     public static final class Rejected extends AittaException {
         private static final long serialVersionUID = 1L;
 
-        /** The reason for a rejection. It says what must change before the call can succeed. */
+        /** The category of a rejection, which indicates what must change for the call to succeed. */
         public enum Kind {
-            /** The arguments are wrong. */
+            /** The arguments are invalid. */
             BAD_INPUT,
             /** The arguments name something that does not exist. */
             NOT_FOUND,
@@ -88,9 +87,9 @@ public abstract sealed class AittaException extends RuntimeException {
         private final transient Map<String, String> metadata;
 
         /**
-         * @param retryAfter the shortest pause before a retry; null: a retry does not help
+         * @param retryAfter the minimum delay before a retry; null if not retryable
          * @param metadata see {@link #metadata}
-         * @param cause null: there is none
+         * @param cause null if there is none
          */
         public Rejected(
                 Kind kind,
@@ -104,31 +103,30 @@ public abstract sealed class AittaException extends RuntimeException {
             this.metadata = Map.copyOf(metadata);
         }
 
-        /** A rejection after which a retry does not help. */
+        /** Creates a non-retryable rejection. */
         public Rejected(Kind kind, ErrorReason reason, String message) {
             this(kind, reason, message, null, Map.of(), null);
         }
 
-        /** Details for programs, such as the limit that was exceeded. */
+        /** Machine-readable details, such as the limit that was exceeded. */
         public Map<String, String> metadata() {
             return metadata;
         }
 
         /**
-         * After SESSION_EXPIRED or SESSION_AHEAD: the start time for a new session, in milliseconds since 1970; 0 if
-         * unknown.
+         * After SESSION_EXPIRED or SESSION_AHEAD: the start time for a new session, in Unix milliseconds; 0 if unknown.
          */
         long sessionsFromMillis() {
             try {
                 return Long.parseLong(metadata.getOrDefault("sessions_from_millis", "0"));
             } catch (NumberFormatException e) {
-                return 0; // as if it were missing: the client then asks a node for the time
+                return 0; // treated as missing; the client then fetches the time from a node
             }
         }
 
         /**
-         * Whether every attempt of this request must have been rejected, so that nothing has changed. This is not so
-         * for VALUE_TOO_LARGE: whether an append fits depends on the stored value, so an earlier attempt may have
+         * Whether every attempt of this request must have been rejected, so that nothing has changed. This does not
+         * hold for VALUE_TOO_LARGE: whether an append fits depends on the stored value, so an earlier attempt may have
          * succeeded.
          */
         boolean isForGood() {
@@ -149,15 +147,13 @@ public abstract sealed class AittaException extends RuntimeException {
         }
     }
 
-    /**
-     * Nothing has changed, and a later call can succeed. The client has retried until the deadline or its retry limit.
-     */
+    /** The call had no effect, and may succeed later. The client has retried until the deadline or its retry limit. */
     public static final class Unavailable extends AittaException {
         private static final long serialVersionUID = 1L;
 
         /**
-         * @param retryAfter the shortest pause before a retry; null: none
-         * @param cause null: there is none
+         * @param retryAfter the minimum delay before a retry; null if none
+         * @param cause null if there is none
          */
         public Unavailable(ErrorReason reason, String message, Duration retryAfter, Throwable cause) {
             super(reason, message, retryAfter == null ? Duration.ZERO : retryAfter, cause);
@@ -172,7 +168,7 @@ public abstract sealed class AittaException extends RuntimeException {
     public static final class OutcomeUnknown extends AittaException {
         private static final long serialVersionUID = 1L;
 
-        /** @param cause null: there is none */
+        /** @param cause null if there is none */
         public OutcomeUnknown(String message, Throwable cause) {
             super(ErrorReason.OUTCOME_UNKNOWN, message, Duration.ZERO, cause);
         }

@@ -8,9 +8,9 @@ import java.util.concurrent.ExecutionException;
 
 /**
  * The result of a call. {@link #await} waits for it. To continue without waiting, use the methods of
- * {@link CompletableFuture}. Your functions then run on a thread of the client, and must not block it.
+ * {@link CompletableFuture}. Callbacks then run on a client thread, and must not block it.
  *
- * <p>If a call does not succeed, its future fails with an {@link AittaException}, at the latest soon after the
+ * <p>If a call does not succeed, its future fails with an {@link AittaException}, no later than shortly after the
  * deadline.
  */
 public final class AittaFuture<T> extends CompletableFuture<T> {
@@ -22,7 +22,7 @@ public final class AittaFuture<T> extends CompletableFuture<T> {
         return future;
     }
 
-    /** A call whose arguments are wrong: nothing was sent. */
+    /** Returns a failed future for a call with invalid arguments. Nothing was sent. */
     static <T> AittaFuture<T> rejected(ErrorReason reason, String message) {
         var future = new AittaFuture<T>();
         future.completeExceptionally(new Rejected(Rejected.Kind.BAD_INPUT, reason, message));

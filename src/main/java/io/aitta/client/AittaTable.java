@@ -29,14 +29,14 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * The keys of one table. Immutable, thread-safe and cheap to make.
+ * Reads and writes the keys of one table. Immutable, thread-safe and cheap to create.
  *
  * <p>Keys and values are bytes. Methods take them as a {@link ByteString}, as a {@code byte[]}, or as a {@code String},
  * which is stored in UTF-8.
  *
  * <p>Every call returns an {@link AittaFuture} immediately; {@link AittaFuture#await} waits for the result. A write is
  * acknowledged when a majority of the replicas has fsynced it. It is applied once, even if it had to be sent several
- * times. {@link Acknowledgement#FAST} promises less.
+ * times. {@link Acknowledgement#FAST} gives weaker guarantees.
  */
 public final class AittaTable {
     private static final MultiWriteCall.Outcomes<MultiSetResponse, WriteOutcome> WRITE_OUTCOMES =
@@ -78,15 +78,15 @@ public final class AittaTable {
         return new AittaTable(scope.withAcknowledgement(acknowledgement));
     }
 
-    /** Follows all changes from now on. The first ones may be a little older. Close the feed after use. */
+    /** Watches all changes from now on. The feed may start with slightly older changes. Close it after use. */
     public ChangeFeed watch(WatchTarget target) {
         return watch(target, ByteString.EMPTY);
     }
 
     /**
-     * Follows the changes after a token. Close the feed after use.
+     * Resumes watching from a token. Close the feed after use.
      *
-     * @param token the {@link ChangeFeed#token} of a feed that had the same target, or a larger one
+     * @param token the {@link ChangeFeed#token} of a feed that had the same target, or a broader one
      */
     public ChangeFeed watch(WatchTarget target, ByteString token) {
         return new ChangeFeed(scope.table(), target, token, scope.calls());
@@ -99,7 +99,7 @@ public final class AittaTable {
         return scope.begin(KvGrpc.getGetMethod(), key, GetRequest.newBuilder().setKey(key), Results::found);
     }
 
-    /** Says whether a key has a value. */
+    /** Checks whether a key exists. */
     public AittaFuture<Boolean> exists(ByteString key) {
         return scope.begin(
                 KvGrpc.getExistsMethod(), key, ExistsRequest.newBuilder().setKey(key), reply -> reply.getFound());
@@ -135,7 +135,7 @@ public final class AittaTable {
     }
 
     /**
-     * Adds bytes to the end of a value. A missing key counts as empty. The key keeps its time to live. Rejected with
+     * Appends bytes to a value. A missing key counts as empty. The key keeps its time to live. Rejected with
      * VALUE_TOO_LARGE if the new value would be too large.
      */
     public AittaFuture<AppendResult> append(ByteString key, ByteString value) {
@@ -149,7 +149,7 @@ public final class AittaTable {
     /**
      * Removes a key.
      *
-     * @return whether there was a value
+     * @return whether the key existed
      */
     public AittaFuture<Boolean> delete(ByteString key) {
         return delete(key, DeleteOptions.DEFAULT, DeleteResponse::getExisted);
@@ -165,8 +165,8 @@ public final class AittaTable {
     }
 
     /**
-     * Adds to a number: a value of decimal digits, with or without a '-', within 64 bits. A missing key counts as 0.
-     * The key keeps its time to live. Rejected with NOT_A_NUMBER or OVERFLOW.
+     * Increments a value that holds a signed 64-bit decimal integer. A missing key counts as 0. The key keeps its time
+     * to live. Rejected with NOT_A_NUMBER or OVERFLOW.
      *
      * @param amount may be negative, or 0
      */
@@ -180,7 +180,7 @@ public final class AittaTable {
 
     /**
      * Sets fields of a hash, like Redis's HSET. If the key is missing, a hash without a time to live is created.
-     * Rejected with WRONG_TYPE if the key has a value.
+     * Rejected with WRONG_TYPE if the key holds a plain value.
      *
      * @param fields values by name, at least one
      * @return the key's version
@@ -192,10 +192,10 @@ public final class AittaTable {
     }
 
     /**
-     * Gives a key another time to live. A missing key stays missing.
+     * Sets a key's time to live. Does nothing if the key does not exist.
      *
-     * @param timeToLive above zero; rounded up to milliseconds. Others are rejected with BAD_TIME_TO_LIVE
-     * @return whether there was a value
+     * @param timeToLive must be positive; rounded up to milliseconds. Other values are rejected with BAD_TIME_TO_LIVE
+     * @return whether the key existed
      */
     public AittaFuture<Boolean> expire(ByteString key, Duration timeToLive) {
         if (timeToLive.isZero() || timeToLive.isNegative()) {
@@ -210,7 +210,7 @@ public final class AittaTable {
     /**
      * Removes the time to live of a key, so that it never expires.
      *
-     * @return whether there was a value
+     * @return whether the key existed
      */
     public AittaFuture<Boolean> persist(ByteString key) {
         return scope.begin(
@@ -220,7 +220,7 @@ public final class AittaTable {
     // ---- many keys
 
     /**
-     * Reads many keys, in any partitions. The call as a whole fails only if there is no outcome for any key.
+     * Reads multiple keys across partitions. The call as a whole fails only if there is no outcome for any key.
      *
      * @return an outcome for each key, in the same order
      */
@@ -229,9 +229,9 @@ public final class AittaTable {
     }
 
     /**
-     * Writes many entries, in any partitions, with the table's default time to live. Each entry is atomic, all together
-     * are not. The call as a whole fails only if there is no outcome for any entry. If a key occurs twice, only its
-     * last entry is written.
+     * Writes multiple entries across partitions, with the table's default time to live. Each entry is atomic, but the
+     * batch is not. The call as a whole fails only if there is no outcome for any entry. If a key occurs twice, only
+     * its last entry is written.
      *
      * @return an outcome for each entry, in the same order
      */
@@ -240,17 +240,17 @@ public final class AittaTable {
     }
 
     /**
-     * Writes many entries as {@link #multiSet(List)}, with one time to live for all of them.
+     * Writes multiple entries like {@link #multiSet(List)}, with one time to live for all of them.
      *
-     * @param timeToLive above zero; rounded up to milliseconds
-     * @throws IllegalArgumentException if it is not above zero
+     * @param timeToLive must be positive; rounded up to milliseconds
+     * @throws IllegalArgumentException if it is not positive
      */
     public AittaFuture<List<WriteOutcome>> multiSet(
             List<Map.Entry<ByteString, ByteString>> entries, Duration timeToLive) {
         return setAll(entries, KeyValue.newBuilder().setTimeToLiveMillis(Millis.of("a time to live", timeToLive)));
     }
 
-    /** @param message becomes the message of each entry in turn */
+    /** @param message a builder that is reused for each entry */
     private AittaFuture<List<WriteOutcome>> setAll(
             List<Map.Entry<ByteString, ByteString>> entries, KeyValue.Builder message) {
         if (entries.isEmpty()) {
@@ -265,7 +265,7 @@ public final class AittaTable {
     }
 
     /**
-     * Removes many keys, in any partitions. Some removals may fail while others succeed. The call as a whole fails
+     * Removes multiple keys across partitions. Some removals may fail while others succeed. The call as a whole fails
      * only if there is no outcome for any key.
      *
      * @return an outcome for each key, in the same order
@@ -280,8 +280,8 @@ public final class AittaTable {
     }
 
     /**
-     * Checks conditions and then does one of two lists of operations: all of them or none, isolated from other calls.
-     * Rejected with CROSS_PARTITION if the keys do not belong to one partition.
+     * Evaluates the conditions and executes one of two operation lists, atomically and in isolation from other calls.
+     * Rejected with CROSS_PARTITION if the keys span partitions.
      */
     public AittaFuture<TransactionResult> transaction(Transaction transaction) {
         var request = transaction.request();
@@ -295,8 +295,8 @@ public final class AittaTable {
     // ---- ranges
 
     /**
-     * Reads the keys of a range. Each partition is read from a snapshot, and the next partition from a later one.
-     * Keys that exist during the whole scan come exactly once. Close the scan after use.
+     * Reads the keys of a range. Each partition is read from a snapshot, and the next partition from a later one. Keys
+     * that exist during the whole scan appear exactly once. Close the scan after use.
      */
     public Scan scan(KeyRange range, ScanOptions options) {
         return new Scan(this, range, options);
@@ -305,7 +305,7 @@ public final class AittaTable {
     /**
      * Reads one page of a scan.
      *
-     * @param cursor the cursor of the page before, of the same range; empty: from the beginning
+     * @param cursor the cursor from the previous page of the same range; empty to start from the beginning
      */
     public AittaFuture<ScanPage> scanPage(KeyRange range, ScanOptions options, ByteString cursor) {
         var request = options.request().setRange(range.toProto()).setCursor(cursor);
@@ -313,11 +313,11 @@ public final class AittaTable {
     }
 
     /**
-     * Removes all keys of a range. This is atomic within each partition, but not over all of them. Rejected with
+     * Removes all keys of a range. This is atomic within each partition, but not across partitions. Rejected with
      * BAD_RANGE for the whole table; use {@link #flush} for that.
      *
      * <p>With a hash tag, unless the prefix contains it, keys are removed one by one. Keys that are written meanwhile
-     * are kept. If the deadline comes first, the call fails with {@link AittaException.OutcomeUnknown}, whose message
+     * are kept. If the deadline expires first, the call fails with {@link AittaException.OutcomeUnknown}, whose message
      * has the number of removed keys. Call again to remove the rest.
      */
     public AittaFuture<Void> deleteRange(KeyRange range) {
@@ -325,12 +325,14 @@ public final class AittaTable {
         return inSession().begin(KvGrpc.getDeleteRangeMethod(), range, request, reply -> null);
     }
 
-    /** Removes all keys of the table: atomic within each partition, not over all of them. */
+    /** Removes all keys of the table. This is atomic within each partition, but not across partitions. */
     public AittaFuture<Void> flush() {
         return inSession().begin(KvGrpc.getFlushMethod(), KeyRange.all(), FlushRequest.newBuilder(), reply -> null);
     }
 
-    /** Only with a session can a write to several partitions be completed after some of them have rejected it. */
+    /**
+     * A multi-partition write needs a session, so that a retry can complete it after some partitions have rejected it.
+     */
     private TableScope inSession() {
         return scope.withAcknowledgement(Acknowledgement.QUORUM);
     }

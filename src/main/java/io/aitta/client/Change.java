@@ -12,10 +12,10 @@ import java.util.Optional;
  * @param value the new value with {@link Kind#SET}, else empty
  * @param version the version of this change
  * @param expiresAt when the key expires, by the servers' clocks, with {@link Kind#SET} and {@link Kind#EXPIRY_CHANGED};
- *     empty: never
- * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty: the range has no end
+ *     empty if it never expires
+ * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty if the range has no end
  * @param timestamp the time of the change, by the clock of the partition's primary
- * @param partition the partition of the key, from 0
+ * @param partition the partition of the key (zero-based)
  * @param index the log index of the change in its partition
  */
 public record Change(
@@ -33,9 +33,9 @@ public record Change(
         SET,
         /** The key was removed. */
         DELETE,
-        /** The key was removed because it had expired. Reads have not seen it for some time. */
+        /** The key was removed after it expired. It was already invisible to reads. */
         EXPIRED,
-        /** The key has another time to live and the same value. */
+        /** The key's time to live changed, but not its value. */
         EXPIRY_CHANGED,
         /** All keys of a range were removed. */
         RANGE_DELETED,

@@ -18,9 +18,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
- * The changes of a table, as they happen: each at least once, and those of one key in their order. When a node is lost,
- * the feed resumes on another. It reads only a few responses of about 256 KiB ahead, so a slow reader needs little
- * memory.
+ * A live feed of a table's changes, delivered at least once and in order for each key. When a node is lost, the feed
+ * resumes on another. It reads only a few responses of about 256 KiB ahead, so a slow reader needs little memory.
  *
  * <pre>{@code
  * AittaTable users = client.table("default");
@@ -43,7 +42,7 @@ public final class ChangeFeed implements AutoCloseable {
     /** The changes of one response that were not delivered yet. */
     private static final class Batch {
         final ArrayDeque<Change> changes = new ArrayDeque<>();
-        /** The position in the feed after these changes; empty: unknown. */
+        /** The position in the feed after these changes; empty if unknown. */
         ByteString token = ByteString.EMPTY;
     }
 
@@ -54,9 +53,9 @@ public final class ChangeFeed implements AutoCloseable {
     private volatile ByteString received;
     /** The position in the feed after the changes that were delivered. */
     private ByteString delivered;
-    /** Completed when there are changes; null: no caller waits. */
+    /** Completed when changes arrive; null if no caller is waiting. */
     private CompletableFuture<Void> waiting;
-    /** Why the feed has failed; null: it has not. */
+    /** Why the feed has failed; null if it has not. */
     private AittaException failure;
 
     /** Starts the feed. */
@@ -72,7 +71,9 @@ public final class ChangeFeed implements AutoCloseable {
         stream.start();
     }
 
-    /** Completes when the watch has begun: every later write will be in the feed. Fails when the feed does. */
+    /**
+     * Completes once the watch is established, after which every write appears in the feed. Fails if the feed fails.
+     */
     public CompletionStage<Void> standing() {
         return standing.minimalCompletionStage();
     }
@@ -126,7 +127,7 @@ public final class ChangeFeed implements AutoCloseable {
     /**
      * Waits for the next change. An interrupt aborts this with {@link Unavailable}.
      *
-     * @param timeout the longest time to wait
+     * @param timeout the maximum time to wait
      * @return empty if there was no change in that time
      */
     public Optional<Change> poll(Duration timeout) {
@@ -170,8 +171,8 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     /**
-     * Gives every change to a listener, on a thread of the client. The listener must not block it, because other feeds
-     * and calls need it too.
+     * Delivers every change to a listener, on a client thread. The listener must not block it, because other feeds and
+     * calls need it too.
      *
      * @return fails when the feed fails. If the listener throws, the feed is closed and this fails with the same
      *     exception
@@ -182,16 +183,16 @@ public final class ChangeFeed implements AutoCloseable {
         return end;
     }
 
-    /** This is a loop, because recursion would fill the stack when many changes are available immediately. */
+    /** Loops instead of recursing, which would overflow the stack when many changes are already available. */
     private void deliver(Consumer<Change> listener, CompletableFuture<Void> end) {
         boolean mine = true;
         while (mine && !end.isDone()) {
-            // The loop and the callback run at the same time. The one that finishes last continues.
+            // The loop races with the callback. Whichever finishes last continues the delivery.
             var first = new AtomicBoolean(true);
             arrival().whenComplete((arrived, failed) -> {
                 try {
                     if (failed == null) {
-                        // One by one, because the listener may keep the token after each change.
+                        // Deliver one at a time, because the listener may save the token after each change.
                         for (var next = poll(Duration.ZERO); next.isPresent(); next = poll(Duration.ZERO)) {
                             listener.accept(next.get());
                         }
@@ -213,7 +214,7 @@ public final class ChangeFeed implements AutoCloseable {
     /**
      * The position in the feed after the changes that were delivered. A {@link AittaTable#watch(WatchTarget,
      * ByteString) watch} that resumes from here may repeat a few of them. Empty before the watch has
-     * {@linkplain #standing begun}.
+     * {@linkplain #standing started}.
      */
     public synchronized ByteString token() {
         return delivered;
@@ -242,7 +243,7 @@ public final class ChangeFeed implements AutoCloseable {
         }
     }
 
-    /** Takes the responses of the nodes. */
+    /** Handles watch responses. */
     private final class Incoming implements ResumableStream.Handler<WatchResponse> {
         @Override
         public void next(WatchResponse response) {

@@ -15,12 +15,12 @@ public final class Condition {
         this.message = message.build();
     }
 
-    /** The key has no value. */
+    /** The key does not exist. */
     public static Condition absent() {
         return ABSENT;
     }
 
-    /** The key has a value. */
+    /** The key exists. */
     public static Condition present() {
         return PRESENT;
     }
@@ -28,7 +28,7 @@ public final class Condition {
     /**
      * The key has this version.
      *
-     * @param version a {@link VersionedValue#version}; 0: the key has no value
+     * @param version a {@link VersionedValue#version}; 0 if the key has no value
      * @throws IllegalArgumentException if it is negative
      */
     public static Condition hasVersion(long version) {
@@ -38,12 +38,12 @@ public final class Condition {
         return new Condition(io.aitta.proto.v1.Condition.newBuilder().setVersion(version));
     }
 
-    /** The key has a value, and it is this one. */
+    /** The key exists and has this value. */
     public static Condition hasValue(ByteString value) {
         return new Condition(io.aitta.proto.v1.Condition.newBuilder().setValue(value));
     }
 
-    /** The key has a value, and it is this text in UTF-8. */
+    /** The key exists and has this value, encoded as UTF-8. */
     public static Condition hasValue(String value) {
         return hasValue(ByteString.copyFromUtf8(value));
     }

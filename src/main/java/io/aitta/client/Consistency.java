@@ -4,11 +4,11 @@ import io.aitta.proto.v1.ReadConsistency;
 import java.time.Duration;
 import java.util.Objects;
 
-/** The writes that a read must see. This decides which replicas can serve it. Immutable. */
+/** The consistency level of a read: which writes it must see, and therefore which replicas can serve it. Immutable. */
 public final class Consistency {
-    /** The table's default: STRONG, unless the table was given another one. */
+    /** The table's default, which is STRONG unless configured otherwise. */
     public static final Consistency TABLE_DEFAULT = new Consistency(ReadConsistency.READ_CONSISTENCY_UNSPECIFIED, 0);
-    /** Sees every write that was acknowledged before the read began. The primary serves it. */
+    /** Sees every write that was acknowledged before the read started. The primary serves it. */
     public static final Consistency STRONG = new Consistency(ReadConsistency.READ_CONSISTENCY_STRONG, 0);
     /**
      * Sees everything that this client has written or read before, so that it never goes back in time. The nearest
@@ -32,10 +32,10 @@ public final class Consistency {
     }
 
     /**
-     * Like {@link #eventual()}, but sees every write that was acknowledged longer ago than this.
+     * Like {@link #eventual()}, but sees every write that was acknowledged more than {@code maxStaleness} ago.
      *
-     * @param maxStaleness above zero; rounded up to milliseconds
-     * @throws IllegalArgumentException if it is not above zero
+     * @param maxStaleness must be positive; rounded up to milliseconds
+     * @throws IllegalArgumentException if it is not positive
      */
     public static Consistency eventual(Duration maxStaleness) {
         return new Consistency(
@@ -46,7 +46,7 @@ public final class Consistency {
         return level;
     }
 
-    /** 0: no limit. */
+    /** 0 for no limit. */
     long maxStalenessMillis() {
         return maxStalenessMillis;
     }

@@ -2,12 +2,12 @@ package io.aitta.client;
 
 import io.aitta.proto.v1.DeleteRequest;
 
-/** The options of a removal. Immutable: each method returns new options. */
+/** Options for a delete. Immutable: each method returns new options. */
 public final class DeleteOptions {
     /** No condition. */
     public static final DeleteOptions DEFAULT = new DeleteOptions(DeleteRequest.newBuilder());
 
-    /** Everything but the key. */
+    /** The request template, without the key. */
     private final DeleteRequest request;
 
     private DeleteOptions(DeleteRequest.Builder request) {
@@ -19,12 +19,12 @@ public final class DeleteOptions {
         return new DeleteOptions(request().setCondition(condition.message()));
     }
 
-    /** Asks for the value that the key had before. */
+    /** Includes the previous value in the result. */
     public DeleteOptions returningPrevious() {
         return new DeleteOptions(request().setReturnPrevious(true));
     }
 
-    /** Begins a request with these options. */
+    /** Returns a request builder with these options. */
     DeleteRequest.Builder request() {
         return request.toBuilder();
     }

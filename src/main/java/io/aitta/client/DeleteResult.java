@@ -6,7 +6,7 @@ import java.util.Optional;
  * The result of {@link AittaTable#delete(com.google.protobuf.ByteString, DeleteOptions)}.
  *
  * @param applied whether the condition held. If not, nothing was removed
- * @param existed whether there was a value before
+ * @param existed whether the key existed
  * @param version the version of the key now; 0 if it has no value
  * @param previous the previous value, if {@link DeleteOptions#returningPrevious} asked for it and there was one
  */

@@ -28,9 +28,9 @@ public record Endpoint(String host, int port) {
     }
 
     /**
-     * Reads {@code host:port} or {@code [ipv6]:port}.
+     * Parses {@code host:port} or {@code [ipv6]:port}.
      *
-     * @throws IllegalArgumentException if the text has another form; the message says what is wrong
+     * @throws IllegalArgumentException if the text is malformed; the message says what is wrong
      */
     public static Endpoint parse(String text) {
         String trimmed = text.strip();
@@ -48,7 +48,7 @@ public record Endpoint(String host, int port) {
         }
     }
 
-    /** Reads one or more endpoints with commas between. */
+    /** Parses a comma-separated list of one or more endpoints. */
     public static List<Endpoint> parseList(String text) {
         var endpoints = new ArrayList<Endpoint>();
         for (String part : text.split(",", -1)) {

@@ -3,8 +3,8 @@ package io.aitta.client;
 import com.google.protobuf.ByteString;
 
 /**
- * A part of a table's keys. Keys are ordered by their bytes, as unsigned numbers. Immutable: each {@code with} method
- * returns a range that is narrower.
+ * A range of a table's keys, in unsigned lexicographic byte order. Immutable: each {@code with} method returns a
+ * narrower range.
  */
 public final class KeyRange {
     private static final KeyRange ALL = new KeyRange(io.aitta.proto.v1.KeyRange.getDefaultInstance());
@@ -20,12 +20,12 @@ public final class KeyRange {
         return ALL;
     }
 
-    /** Keys that begin with these bytes. */
+    /** Keys that start with these bytes. */
     public static KeyRange ofPrefix(ByteString prefix) {
         return ALL.withPrefix(prefix);
     }
 
-    /** Keys that begin with this text. */
+    /** Keys that start with this text. */
     public static KeyRange ofPrefix(String prefix) {
         return ofPrefix(ByteString.copyFromUtf8(prefix));
     }
@@ -43,14 +43,14 @@ public final class KeyRange {
     /**
      * Keys between two bounds.
      *
-     * @param from the first key that can be in the range; empty: from the beginning
-     * @param to the first key after the range; empty: no end
+     * @param from the inclusive lower bound; empty to start from the beginning
+     * @param to the exclusive upper bound; empty for no upper bound
      */
     public static KeyRange between(ByteString from, ByteString to) {
         return ALL.withBounds(from, to);
     }
 
-    /** The keys of this range that begin with these bytes. */
+    /** The keys of this range that start with these bytes. */
     public KeyRange withPrefix(ByteString prefix) {
         return new KeyRange(range.toBuilder().setPrefix(prefix).build());
     }
@@ -69,7 +69,7 @@ public final class KeyRange {
         return range;
     }
 
-    /** A key for choosing the node. If the whole range is in one partition, this key is in it too. */
+    /** The routing key. If the range lies within one partition, this key maps to that partition. */
     ByteString nearKey() {
         return range.getTag().isEmpty()
                 ? range.getPrefix()

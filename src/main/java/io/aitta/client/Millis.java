@@ -7,10 +7,10 @@ final class Millis {
     private Millis() {}
 
     /**
-     * Rounds up to milliseconds. Durations that are too large for a long become the largest long.
+     * Rounds up to milliseconds. Saturates at {@code Long.MAX_VALUE}.
      *
      * @param what the name of the duration, for the error message
-     * @throws IllegalArgumentException if it is not above zero
+     * @throws IllegalArgumentException if it is not positive
      */
     static long of(String what, Duration duration) {
         if (duration.isNegative() || duration.isZero()) {

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 
-/** Reads many keys. A retry asks only for those that could not be read. */
+/** Reads multiple keys. A retry asks only for those that could not be read. */
 final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse, List<ReadOutcome>> {
     private final List<ByteString> keys;
     private final MultiGetRequest.Builder request;
@@ -21,7 +21,7 @@ final class MultiGetCall extends RetryableCall<MultiGetRequest, MultiGetResponse
     /** The positions of the keys in the next request. */
     private int[] wanted;
 
-    /** @param keys at least one; the first one decides which node is asked */
+    /** @param keys at least one; the first one is the routing key */
     MultiGetCall(TableScope scope, List<ByteString> keys) {
         this(scope, List.copyOf(keys), MultiGetRequest.newBuilder().addAllKeys(keys));
     }

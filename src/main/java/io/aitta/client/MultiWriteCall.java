@@ -17,10 +17,10 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
 /**
- * Writes many entries. A retry sends all of them again, in the same order and with the same sequence number. The store
- * identifies an entry by its position in the request, and returns the first outcome for an entry that it has already
- * applied. Only if a node takes no more writes in the session, the entries that were not written are sent alone, in a
- * new one. FAST writes have no session, so only their rejected entries are sent again.
+ * Writes multiple entries. A retry sends all of them again, in the same order and with the same sequence number. The
+ * store identifies an entry by its position in the request, and returns the first outcome for an entry that it has
+ * already applied. If a node stops accepting writes in the session, only the unwritten entries are resent, in a new
+ * session. FAST writes have no session, so only their rejected entries are retried.
  *
  * @param <O> the outcome of one entry
  */
@@ -99,7 +99,8 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
     }
 
     /**
-     * Removes entries from the request. Without their session, nodes do not recognize those that are written already.
+     * Narrows the request to the entries whose failure matches. Outside the original session, nodes cannot deduplicate
+     * entries that were already written.
      */
     private void keepOnly(Predicate<AittaException> failure) {
         int[] rest = IntStream.range(0, wanted.length)
@@ -113,7 +114,9 @@ final class MultiWriteCall<Q, R, O> extends RetryableCall<Q, R, List<O>> {
         wanted = Arrays.stream(rest).map(i -> wanted[i]).toArray();
     }
 
-    /** Combines the outcomes of two attempts. A success is final. An unknown outcome stays until one is known. */
+    /**
+     * Merges the outcomes of two attempts. Success is final, and an unknown outcome is replaced only by a definite one.
+     */
     private O merge(O before, O now, boolean doubted) {
         AittaException failureBefore = before == null ? null : convert.failure().apply(before);
         if (before != null && failureBefore == null) {

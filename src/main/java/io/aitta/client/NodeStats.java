@@ -9,28 +9,28 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /**
- * Remembers which nodes have failed, and how fast the others respond. A node that has failed stays suspect until it
- * responds again. Pings find that out, so that no call has to pay another timeout for it. Thread-safe.
+ * Tracks node failures and latencies. A failed node stays suspect until it responds again. Recovery is detected by
+ * pings, so that calls do not have to risk another timeout. Thread-safe.
  */
 final class NodeStats {
     /** The pause before a node that has failed is pinged, and between pings. */
     private static final long PING_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
-    /** The time after which a node's latency is forgotten, so that a slow node gets another chance. */
+    /** The time after which a node's latency estimate expires, so that a slow node gets another chance. */
     private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(2);
-    /** A node is clearly faster if it needs less than half of the time, and at least a millisecond less. */
+    /** A node is considered faster if its latency is less than half, and at least a millisecond lower. */
     private static final int CLEARLY = 2;
 
     private static final long CLEARLY_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
     /**
-     * The number of responses needed to judge a latency. The first response does not count, because it includes the
-     * time to connect.
+     * The number of samples needed for a latency estimate. The first response is excluded, because it includes
+     * connection setup.
      */
     private static final int ENOUGH = 8;
 
-    /** Fields are written without a lock, because a lost update does no harm. */
+    /** Fields are written without a lock, because a lost update is harmless. */
     private static final class Record {
         volatile boolean responding;
-        /** When it failed, or failed its last ping; 0: it has responded since. */
+        /** The time of the last failed call or ping; 0 if the node has responded since. */
         volatile long failedAtNanos;
 
         final AtomicBoolean isPinging = new AtomicBoolean();
@@ -55,7 +55,7 @@ final class NodeStats {
         this.ping = ping;
     }
 
-    /** The node did not respond. */
+    /** Records that the node did not respond. */
     void failed(Endpoint node) {
         Record record = record(node);
         record.responding = false;
@@ -70,7 +70,7 @@ final class NodeStats {
         }
     }
 
-    /** The node took this long for a read that any replica could have served. */
+    /** Records the latency of a read that any replica could have served. */
     void took(Endpoint node, long tookNanos) {
         Record record = record(node);
         int responses = record.responses;
@@ -86,7 +86,7 @@ final class NodeStats {
         return record != null && record.responding;
     }
 
-    /** Also starts a ping if one is due. So a node is pinged only while calls would like to use it. */
+    /** Also starts a ping if one is due, so a node is pinged only while it is a routing candidate. */
     boolean isSuspect(Endpoint node, long nowNanos) {
         Record record = records.get(node);
         long failedAt = record == null ? 0 : record.failedAtNanos;

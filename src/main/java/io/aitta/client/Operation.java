@@ -6,8 +6,8 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * One operation of a {@link Transaction}. It does the same as the method of {@link AittaTable} with its name. Text in
- * keys and values is stored in UTF-8. Immutable.
+ * One operation of a {@link Transaction}. It behaves like the {@link AittaTable} method of the same name. Text in keys
+ * and values is stored in UTF-8. Immutable.
  */
 public final class Operation {
     private final ByteString key;
@@ -43,7 +43,7 @@ public final class Operation {
         return set(utf8(key), utf8(value));
     }
 
-    /** @param timeToLive above zero; rounded up to milliseconds */
+    /** @param timeToLive must be positive; rounded up to milliseconds */
     public static Operation set(ByteString key, ByteString value, Duration timeToLive) {
         long millis = Millis.of("a time to live", timeToLive);
         return new Operation(
@@ -51,7 +51,7 @@ public final class Operation {
                 builder -> builder.getSetBuilder().setKey(key).setValue(value).setTimeToLiveMillis(millis));
     }
 
-    /** @param timeToLive above zero; rounded up to milliseconds */
+    /** @param timeToLive must be positive; rounded up to milliseconds */
     public static Operation set(String key, String value, Duration timeToLive) {
         return set(utf8(key), utf8(value), timeToLive);
     }
@@ -84,14 +84,14 @@ public final class Operation {
         return increment(utf8(key), amount);
     }
 
-    /** @param timeToLive above zero; rounded up to milliseconds */
+    /** @param timeToLive must be positive; rounded up to milliseconds */
     public static Operation expire(ByteString key, Duration timeToLive) {
         long millis = Millis.of("a time to live", timeToLive);
         return new Operation(
                 key, builder -> builder.getExpireBuilder().setKey(key).setTimeToLiveMillis(millis));
     }
 
-    /** @param timeToLive above zero; rounded up to milliseconds */
+    /** @param timeToLive must be positive; rounded up to milliseconds */
     public static Operation expire(String key, Duration timeToLive) {
         return expire(utf8(key), timeToLive);
     }

@@ -23,7 +23,7 @@ public final class PartitionStream implements AutoCloseable {
     /** The maximum number of records that are read ahead. */
     private static final int WINDOW = 4;
 
-    /** A record or the end of the stream. The other one is null. */
+    /** Either a record or the end of the stream; exactly one field is non-null. */
     private record Arrival(BackupRecord record, AittaException end) {}
 
     private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
@@ -57,9 +57,9 @@ public final class PartitionStream implements AutoCloseable {
     }
 
     /**
-     * Waits for the next record. The last one has the end.
+     * Waits for the next record. The last one has {@code end} set.
      *
-     * @param timeout the longest time to wait for the node
+     * @param timeout the maximum time to wait for the node
      * @return empty after the end
      * @throws AittaException if the stream broke before its end; {@link Unavailable} after an interrupt
      */

@@ -79,7 +79,7 @@ final class Results {
         return new ScanPage(entries, reply.getCursor());
     }
 
-    /** @param request the transaction that was sent: its operations give the results their types */
+    /** @param request the transaction that was sent: its operations determine the result types */
     static TransactionResult transaction(TransactionRequest.Builder request, TransactionResponse reply) {
         var done = reply.getSucceeded() ? request.getThenOperationsList() : request.getElseOperationsList();
         var steps = new ArrayList<Step>(reply.getResultsCount());
@@ -117,7 +117,10 @@ final class Results {
         return new VersionedValue(bytes, version, remaining(remainingMillis));
     }
 
-    /** @param millis 0, the default of an absent field: never. Nodes round up, so no remaining time is 0 */
+    /**
+     * @param millis 0 (the default for an absent field) if the key never expires. Nodes round up, so a real TTL is
+     *     never 0
+     */
     private static Optional<Duration> remaining(long millis) {
         return millis == 0 ? Optional.empty() : Optional.of(Duration.ofMillis(millis));
     }

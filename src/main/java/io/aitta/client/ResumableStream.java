@@ -12,14 +12,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * A server stream that survives the loss of a node. After a pause it is opened again, perhaps with another node,
- * and the new request says where to continue. It runs until it is closed, its handler stops it, or the client
- * is closed. Thread-safe.
+ * A server stream that survives the loss of a node. It is reopened after a backoff, possibly on another node, and
+ * resumes where it left off. It runs until it is closed, its handler stops it, or the client is closed. Thread-safe.
  */
 final class ResumableStream<Q, R> {
     private static final Backoff BACKOFF_MILLIS = new Backoff(50, 2_000);
 
-    /** Receives the responses. The methods are called on a thread of the transport, one at a time. */
+    /** Receives the responses. The methods are called on a transport thread, one at a time. */
     interface Handler<R> {
         void next(R response);
 
@@ -52,7 +51,7 @@ final class ResumableStream<Q, R> {
     /**
      * @param timer the stream stops when it is shut down
      * @param request creates the request for each new stream
-     * @param place null: any node
+     * @param place null for any node
      */
     ResumableStream(
             Transport transport,
@@ -110,7 +109,8 @@ final class ResumableStream<Q, R> {
         boolean isOurs = which == connection;
         if (isOurs) {
             connection = null;
-            // A response does not prove recovery, because a watch gets a token before it can be rejected.
+            // Reset the backoff only if the stream stayed up for a while. A response is not enough, because a watch
+            // receives a token before it can be rejected.
             if (System.nanoTime() - which.openedNanos > TimeUnit.MILLISECONDS.toNanos(BACKOFF_MILLIS.max())) {
                 failures = 0;
             }
@@ -142,7 +142,8 @@ final class ResumableStream<Q, R> {
             if (isOpen(this)) {
                 router.stats().responded(node);
                 handler.next(response);
-                // If the handler throws, the stream breaks. The next one must then send another response for this one.
+                // Count the response only after it is handled. If the handler throws, the stream breaks and the demand
+                // carries over to the next one.
                 handled();
             }
         }

@@ -14,7 +14,7 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * One call with all of its attempts: it creates the request of each attempt, and one result from the replies.
+ * A call across all of its attempts. It builds the request for each attempt, and combines the replies into one result.
  *
  * @param <Q> the request message
  * @param <R> the reply message
@@ -22,9 +22,9 @@ import java.util.stream.IntStream;
  */
 abstract class RetryableCall<Q, R, T> {
     final MethodDescriptor<Q, R> method;
-    /** If this is IDEMPOTENCY_UNKNOWN, the call is not sent again after its reply was lost. */
+    /** If this is IDEMPOTENCY_UNKNOWN, the call is not retried after its reply was lost. */
     final IdempotencyLevel idempotency;
-    /** Null: any node can respond. */
+    /** Null if any node can respond. */
     final Place place;
 
     /** The sequence number of a write; null for FAST writes and other calls. */
@@ -36,12 +36,12 @@ abstract class RetryableCall<Q, R, T> {
     /** The consistency of a read; null for other calls. */
     final Consistency consistency;
 
-    /** The fields that all methods on keys have; null if the call is not about keys. */
+    /** The fields common to all key operations; null for other calls. */
     private final KvMethod fields;
 
     private final Message.Builder request;
 
-    /** A call that is not about keys. */
+    /** Creates a call that is not a key operation. */
     RetryableCall(MethodDescriptor<Q, R> method, IdempotencyLevel idempotency, Message.Builder request) {
         this.method = method;
         this.idempotency = idempotency;
@@ -54,9 +54,9 @@ abstract class RetryableCall<Q, R, T> {
     }
 
     /**
-     * A call about keys.
+     * Creates a key operation.
      *
-     * @param key decides which node is asked
+     * @param key the routing key
      * @param request everything but the header, the table and the consistency
      */
     RetryableCall(TableScope scope, MethodDescriptor<Q, R> method, ByteString key, Message.Builder request) {
@@ -67,8 +67,8 @@ abstract class RetryableCall<Q, R, T> {
         this.place = new Place(scope.table(), key.toByteArray());
         this.isFast = fields.consistency() == null && scope.acknowledgement() == Acknowledgement.FAST;
         if (fields.consistency() == null) {
-            // Nodes recognize a repeated write by its sequence number. They could not report in time that they
-            // reject the session of a FAST write, so it has none.
+            // Nodes deduplicate retried writes by sequence number. A FAST write has no session, because it is
+            // acknowledged before a node could report that the session was rejected.
             this.idempotency = isFast ? IdempotencyLevel.IDEMPOTENCY_UNKNOWN : IdempotencyLevel.IDEMPOTENT;
             this.ticket = isFast ? null : scope.sessions().begin();
             this.consistency = null;
@@ -76,7 +76,7 @@ abstract class RetryableCall<Q, R, T> {
             this.idempotency = IdempotencyLevel.NO_SIDE_EFFECTS;
             this.ticket = null;
             this.consistency = scope.calls().effective(scope.table(), scope.consistency());
-            // setField uses reflection, which is too slow to spend on default values.
+            // Skip default values, because setField uses reflection and is slow.
             if (!consistency.equals(Consistency.TABLE_DEFAULT)) {
                 request.setField(fields.consistency(), consistency.level().getValueDescriptor());
             }
@@ -86,7 +86,7 @@ abstract class RetryableCall<Q, R, T> {
         }
     }
 
-    /** Creates the request of one attempt. The builder belongs to the method, so that the cast is safe. */
+    /** Builds the request for one attempt. The cast is safe because the builder is of the method's request type. */
     @SuppressWarnings("unchecked")
     final Q request(RequestHeader header) {
         if (fields != null) {
@@ -104,11 +104,11 @@ abstract class RetryableCall<Q, R, T> {
      * Adds a reply to the result.
      *
      * @param doubted whether an earlier attempt may have been executed
-     * @return the reason for another attempt; empty: the call is complete
+     * @return the reason for another attempt; empty if the call is complete
      */
     abstract Optional<AittaException> absorb(R reply, boolean doubted);
 
-    /** Returns the result of the replies. */
+    /** Returns the combined result of the replies. */
     abstract T result();
 
     /**
@@ -121,7 +121,7 @@ abstract class RetryableCall<Q, R, T> {
         throw why;
     }
 
-    /** Releases the sequence number. Call this when the request will not be sent again. */
+    /** Releases the sequence number. Call this when the request will not be retried. */
     final void end() {
         if (ticket != null) {
             ticket.end();

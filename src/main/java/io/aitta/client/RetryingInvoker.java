@@ -34,7 +34,7 @@ import java.util.function.Supplier;
 
 /**
  * Sends calls: chooses the node, retries where that is safe and can help, and updates the router from the replies. A
- * call completes with its response, at its deadline, or when the retry budget is used up.
+ * call completes with its response, at its deadline, or when the retry budget is exhausted.
  */
 final class RetryingInvoker {
     private static final Backoff BACKOFF_MILLIS = new Backoff(20, 500);
@@ -44,7 +44,7 @@ final class RetryingInvoker {
      */
     private static final long MIN_ATTEMPT_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** With less time left there is no further attempt. It would time out and hide the error of the attempt before. */
+    /** No attempt is started with less time left, because it would time out and mask the previous attempt's error. */
     private static final long MIN_TIME_LEFT_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private static final Set<ErrorReason> NODE_IS_GONE =
@@ -76,7 +76,7 @@ final class RetryingInvoker {
         this.atFirst = atFirst;
     }
 
-    /** Begins a call. If the future fails, it is always with an {@link AittaException}. */
+    /** Starts a call. If the future fails, it is always with an {@link AittaException}. */
     <Q, R, T> AittaFuture<T> begin(RetryableCall<Q, R, T> call, Duration deadline) {
         runAtFirst();
         var attempts = new Attempts<>(call, System.nanoTime() + deadline.toNanos());
@@ -94,7 +94,7 @@ final class RetryingInvoker {
                 deadline);
     }
 
-    /** Makes a stream that survives the loss of a node. It is not started yet. */
+    /** Creates a stream that survives the loss of a node. It is not started yet. */
     <Q, R> ResumableStream<Q, R> follow(
             MethodDescriptor<Q, R> method,
             Supplier<Q> request,
@@ -115,7 +115,7 @@ final class RetryingInvoker {
         closed = true;
     }
 
-    /** Uses a topology if it is newer than the last one. */
+    /** Adopts a topology if it is newer than the current one. */
     void learn(Topology topology) {
         router.learn(topology);
         seen.forgetOthersThan(topology);
@@ -170,7 +170,7 @@ final class RetryingInvoker {
 
     private void learn(ResponseHeader header, Router.Place place) {
         if (header == null) {
-            return; // the call was not about keys
+            return; // not a key operation
         }
         seen.learn(place.table(), header.getPositionsList());
         if (header.getEpoch() > router.epoch()) {
@@ -184,10 +184,10 @@ final class RetryingInvoker {
     }
 
     /**
-     * Fetches the topology in the background, because the node that sends changes of the topology may lag behind. Only
-     * one fetch runs at a time. If it fails, the next reply can start another one.
+     * Fetches the topology in the background, because the node serving the topology watch may lag behind. Only one
+     * fetch runs at a time. If it fails, the next reply can start another one.
      *
-     * @param failed the nodes to avoid: one that is cut off from the others would not report its own trouble
+     * @param failed the nodes to avoid: an isolated node would not report its own failure
      */
     private void refresh(Set<Endpoint> failed) {
         if (closed || !refreshing.compareAndSet(false, true)) {
@@ -213,7 +213,7 @@ final class RetryingInvoker {
         private final RetryableCall<Q, R, T> call;
         private final long deadlineNanos;
         private final Router.Preference preference;
-        /** The nodes that were tried in this round. When all were tried, a new round begins. */
+        /** The nodes that were tried in this round. When all were tried, a new round starts. */
         private Set<Endpoint> tried = Set.of();
 
         private int tries;
@@ -249,7 +249,7 @@ final class RetryingInvoker {
                 } else if (fetches) {
                     abort(AittaException.of(failure));
                 } else {
-                    // The fetch had another write's deadline, and this one may have time left.
+                    // The fetch ran under another write's deadline. This write may still have time to retry.
                     tries++;
                     retry(AittaException.of(failure));
                 }
@@ -279,7 +279,10 @@ final class RetryingInvoker {
                     }));
         }
 
-        /** Runs a callback. Without this, a bug in the client would leave the caller waiting forever. */
+        /**
+         * Runs a callback and fails the call if it throws, so that a client bug cannot leave the caller waiting
+         * forever.
+         */
         private void guarded(Runnable callback) {
             try {
                 callback.run();
@@ -310,7 +313,7 @@ final class RetryingInvoker {
             return Duration.ofNanos(Math.min(left, Math.max(MIN_ATTEMPT_TIMEOUT_NANOS, Math.min(some, left / 2))));
         }
 
-        /** Creates the set only when it is needed, because most calls succeed at the first attempt. */
+        /** Allocates the set lazily, because most calls succeed on the first attempt. */
         private void markTried(Endpoint node) {
             tried = tried.isEmpty() ? new HashSet<>() : tried;
             tried.add(node);
@@ -364,7 +367,8 @@ final class RetryingInvoker {
                             error.retryAfter().get().toMillis(),
                             BACKOFF_MILLIS.jitteredDelay(tries - 1, ThreadLocalRandom.current()::nextLong));
             long left = deadlineNanos - System.nanoTime() - TimeUnit.MILLISECONDS.toNanos(delay);
-            // The budget protects a cluster in trouble. A session is full when this client sends more than it holds.
+            // The budget protects a struggling cluster. SESSION_FULL is exempt: it only means that this client has
+            // outrun its session's capacity.
             boolean isFree = elsewhere || error.reason() == ErrorReason.SESSION_FULL;
             if (left < MIN_TIME_LEFT_NANOS || !isFree && !budget.take(System.nanoTime())) {
                 abort(error);

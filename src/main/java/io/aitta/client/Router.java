@@ -24,10 +24,10 @@ import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /**
- * Chooses the node for each call, by the last topology that the client has seen: the node of the primary or of the
- * nearest replica if that is known and responsive, otherwise another replica, otherwise any node. A wrong choice only
- * costs time, because every node accepts every call. Thread-safe. The first attempt of a call costs one look-up and no
- * allocation.
+ * Chooses the node for each call, based on the latest topology that the client has seen: the node of the primary or of
+ * the nearest replica if that is known and responsive, otherwise another replica, otherwise any node. A wrong choice
+ * only costs time, because every node accepts every call. Thread-safe. The first attempt of a call costs one look-up
+ * and no allocation.
  *
  * <p>While there is no orchestrator, the topology may name an unreachable node as primary long after the other replicas
  * have elected a new one. They forward calls to it.
@@ -46,7 +46,10 @@ final class Router {
         final SlotMap slots;
         final int partitions;
         final ReadConsistency defaultConsistency;
-        /** The primary of each partition; null: unknown. Replies can change single ones between two topologies. */
+        /**
+         * The primary of each partition; null if unknown. Replies can update individual entries between topology
+         * updates.
+         */
         final AtomicReferenceArray<Endpoint> primaries;
         /**
          * The replicas of each partition that are up, serve reads, and are in the client's zone. If the client has no
@@ -80,7 +83,7 @@ final class Router {
 
     /**
      * @param given the configured endpoints; at least one
-     * @param zone the client's zone; empty: unknown
+     * @param zone the client's zone; empty if unknown
      * @param nanos the monotonic clock, as {@link System#nanoTime}
      * @param ping tells whether a node responds; must not block or fail
      */
@@ -92,7 +95,7 @@ final class Router {
         this.view = new View(0, Map.of(), all(List.of()), Set.of());
     }
 
-    /** The epoch of the last topology; 0: none yet. */
+    /** The epoch of the last topology; 0 if none yet. */
     long epoch() {
         return view.epoch;
     }
@@ -103,7 +106,7 @@ final class Router {
         return known == null ? null : known.slots;
     }
 
-    /** The table's default consistency; UNSPECIFIED: unknown. */
+    /** The table's default consistency; UNSPECIFIED if unknown. */
     ReadConsistency defaultConsistency(String table) {
         TableView known = view.tables.get(table);
         return known == null ? ReadConsistency.READ_CONSISTENCY_UNSPECIFIED : known.defaultConsistency;
@@ -112,8 +115,8 @@ final class Router {
     /**
      * Chooses the node for the next attempt of a call.
      *
-     * @param place null: any node
-     * @param tried the nodes that this call has tried; if these are all, they are tried again
+     * @param place null for any node
+     * @param tried the nodes that this call has tried; they are tried again if no others remain
      */
     Endpoint pick(Place place, Preference preference, Set<Endpoint> tried) {
         View known = view;
@@ -130,7 +133,8 @@ final class Router {
     }
 
     /**
-     * Chooses the node for a call about a whole partition: the primary's if it is known and responsive, otherwise any.
+     * Chooses the node for a whole-partition call: the primary's node if it is known and responsive, otherwise any
+     * node.
      */
     Endpoint pick(String table, int partition) {
         View known = view;
@@ -142,7 +146,7 @@ final class Router {
         return best(known.all, wanted, Set.of(), now);
     }
 
-    /** Returns whether a node that is not in {@code tried} is at least as promising as those that are. */
+    /** Returns whether the best candidate is a node that has not been tried yet. */
     boolean hasMoreThan(Set<Endpoint> tried) {
         return !tried.contains(best(view.all, null, tried, nanos.getAsLong()));
     }
@@ -151,7 +155,7 @@ final class Router {
         return stats;
     }
 
-    /** Notes the primary of a partition, as a reply named it. */
+    /** Records the primary that a reply reported for a partition. */
     void learn(String table, PartitionRoute route) {
         TableView known = view.tables.get(table);
         if (known != null
@@ -195,10 +199,7 @@ final class Router {
         stats.forgetOthersThan(Set.of(view.all));
     }
 
-    /**
-     * A node that is cut off reports all others as unreachable. Believing it would keep the client away from the
-     * majority.
-     */
+    /** An isolated node reports all others as unreachable. Trusting it would keep the client away from the majority. */
     private static boolean isFromMinority(Topology topology) {
         long unreachable =
                 topology.getNodesList().stream().filter(Router::isUnreachable).count();
@@ -291,7 +292,7 @@ final class Router {
     /**
      * Returns the node with the fewest faults.
      *
-     * @param wanted the preferred one of equally good nodes; null: a random one
+     * @param wanted the node to prefer in a tie; null to choose at random
      */
     private Endpoint best(Endpoint[] all, Endpoint wanted, Set<Endpoint> tried, long now) {
         int start = ThreadLocalRandom.current().nextInt(all.length);
@@ -304,8 +305,8 @@ final class Router {
     }
 
     /**
-     * Returns 0 for a good node. It is better to try a responsive node again than to wait for a silent one: during an
-     * election the first says at once that there is no primary yet, and the second uses up the deadline.
+     * Returns a penalty score, 0 for a good node. Retrying a responsive node beats waiting for a silent one: during an
+     * election the former fails fast, while the latter uses up the deadline.
      */
     private int faults(Endpoint node, Set<Endpoint> tried, long now) {
         return (tried.contains(node) ? 1 : 0)

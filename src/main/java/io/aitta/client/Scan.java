@@ -6,8 +6,8 @@ import java.util.Iterator;
 import java.util.NoSuchElementException;
 
 /**
- * The entries of a scan, one after the other. It holds one page of them, and waits for the next page when that is used
- * up. Methods throw {@link AittaException}; after that they can be called again. Not thread-safe.
+ * Iterates over the entries of a scan. It buffers one page, and blocks for the next when that is exhausted. Methods
+ * throw {@link AittaException}, and may be called again afterwards. Not thread-safe.
  *
  * <p>SCAN_EXPIRED means that the scan was too slow or a node was lost. {@linkplain ScanOptions#relaxed Relaxed} scans
  * continue in this case.

@@ -4,11 +4,11 @@ import io.aitta.proto.v1.ScanRequest;
 
 /** The options of a scan. Immutable: each method returns new options. */
 public final class ScanOptions {
-    /** All keys with their values, in the largest pages, each partition from a snapshot. */
+    /** Reads all keys and values with the maximum page size, from one snapshot per partition. */
     public static final ScanOptions DEFAULT =
             new ScanOptions(ScanRequest.newBuilder(), Long.MAX_VALUE, Integer.MAX_VALUE);
 
-    /** Everything but the limit, the range and the cursor. */
+    /** The request template, without the limit, range and cursor. */
     private final ScanRequest request;
 
     private final long limit;
@@ -26,9 +26,9 @@ public final class ScanOptions {
     }
 
     /**
-     * Lets the scan continue on a newer snapshot if its own is lost: after 30 s without a request for a page, or
-     * when a node was lost. Keys that exist during the whole scan still come exactly once. Without this option, the
-     * scan fails with SCAN_EXPIRED.
+     * Lets the scan continue on a newer snapshot if its own is lost: after 30 s without a request for a page, or when a
+     * node was lost. Keys that exist during the whole scan still appear exactly once. Without this option, the scan
+     * fails with SCAN_EXPIRED.
      */
     public ScanOptions relaxed() {
         return new ScanOptions(request.toBuilder().setRelaxed(true), limit, pageSize);
@@ -52,7 +52,7 @@ public final class ScanOptions {
         return new ScanOptions(request.toBuilder(), limit, (int) positive("a page's size", pageSize));
     }
 
-    /** Begins the request of one page. It never asks for more entries than the whole scan may return. */
+    /** Returns a request builder for one page. The page size is capped at the scan's limit. */
     ScanRequest.Builder request() {
         return request.toBuilder().setLimit(Math.min(limit, pageSize));
     }

@@ -4,10 +4,10 @@ import com.google.protobuf.ByteString;
 import java.util.List;
 
 /**
- * Some entries of a scan. Partitions follow one another. Within a partition, entries are ordered by key.
+ * One page of a scan. Entries are grouped by partition, and ordered by key within each partition.
  *
  * @param entries can be empty even if more pages follow
- * @param cursor the position from which to continue, for the same table and range; empty: this is the last page
+ * @param cursor the position from which to continue, for the same table and range; empty if this is the last page
  */
 public record ScanPage(List<ScanEntry> entries, ByteString cursor) {
     /** Whether there are no further pages. */

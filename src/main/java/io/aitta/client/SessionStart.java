@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * The start time of a session, by the cluster's clock. The first write fetches it from a node. Writes that arrive
- * meanwhile wait for the same response, and are released in the order in which they came. Thread-safe.
+ * meanwhile wait for the same response, and are released in arrival order. Thread-safe.
  */
 final class SessionStart {
     private final ArrayDeque<CompletableFuture<Void>> waiting = new ArrayDeque<>();
@@ -16,7 +16,7 @@ final class SessionStart {
 
     private boolean isFetching;
 
-    /** @param millis since 1970; 0: it must be fetched */
+    /** @param millis the start time in Unix milliseconds; 0 if it must be fetched */
     SessionStart(long millis) {
         this.millis = millis;
         this.isKnown = millis != 0;

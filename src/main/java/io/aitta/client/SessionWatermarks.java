@@ -19,7 +19,7 @@ final class SessionWatermarks {
     /** The maximum number of partitions that are remembered. See {@link #isFull}. */
     static final int MAX_POSITIONS = 65_536;
 
-    /** A table that was created again has a higher epoch, and its log indexes begin anew. */
+    /** A recreated table has a higher epoch, and its log indexes start over. */
     private static final BinaryOperator<Position> NEWER = BinaryOperator.maxBy(
             Comparator.comparingLong(Position::getTableEpoch).thenComparingLong(Position::getIndex));
 
@@ -41,7 +41,7 @@ final class SessionWatermarks {
         return full;
     }
 
-    /** Notes the positions of a reply. */
+    /** Records the log positions from a reply. */
     void learn(String table, List<Position> reply) {
         for (Position position : reply) {
             var partition = new Partition(table, position.getPartition());
@@ -53,7 +53,7 @@ final class SessionWatermarks {
         }
     }
 
-    /** Adds the positions of some partitions to a request. Null: all partitions. */
+    /** Adds the log positions of the given partitions to a request, or of all partitions if null. */
     void addTo(RequestHeader.Builder header, String table, IntStream partitions) {
         if (partitions == null) {
             positions.forEach((partition, position) -> {

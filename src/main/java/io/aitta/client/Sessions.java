@@ -10,9 +10,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The session of a client's writes. Nodes remember it for a limited time, and a limited number of outcomes. When a node
- * takes no more writes in it, later writes use a new session. Start times always come from the cluster, so this
- * machine's wall clock does not matter. Thread-safe.
+ * Manages a client's write session. Nodes retain a session for a limited time, with a limited number of outcomes. When
+ * a node stops accepting writes in it, later writes use a new session. Start times always come from the cluster, so the
+ * local wall clock does not matter. Thread-safe.
  */
 final class Sessions {
     private static final Set<ErrorReason> REJECTED = Set.of(ErrorReason.SESSION_EXPIRED, ErrorReason.SESSION_AHEAD);
@@ -34,7 +34,7 @@ final class Sessions {
     final class Ticket {
         private WriteSession session;
         private long sequence;
-        /** The oldest number without a response when the write was last sent. */
+        /** The oldest outstanding sequence number at the time of the last attempt. */
         private long acknowledgedBelow;
 
         private boolean renewed;
@@ -55,18 +55,18 @@ final class Sessions {
             return stamp;
         }
 
-        /** Releases the number. Call this when the write will not be sent again. */
+        /** Releases the number. Call this when the write will not be retried. */
         void end() {
             session.end(sequence);
         }
 
         /**
-         * Returns whether a node takes no more writes in this session. Then later writes get a new one. The node has
-         * forgotten the session, or its start time came from a node whose clock is ahead, or it stays full
-         * because one of its writes has no response yet.
+         * Returns whether the session is no longer usable, and if so replaces it for later writes. This happens if it
+         * has expired, if its start time came from a node with a fast clock, or if it is stuck full behind an
+         * outstanding write.
          */
         boolean isOver(AittaException error) {
-            // If some partitions have done their part of a write, another one's rejection is only the cause.
+            // After a partially applied write, the rejection is wrapped in an OutcomeUnknown.
             Throwable rejection = error instanceof OutcomeUnknown ? error.getCause() : error;
             if (rejection instanceof Rejected rejected && REJECTED.contains(rejected.reason())) {
                 replace(session, rejected.sessionsFromMillis());
@@ -95,10 +95,7 @@ final class Sessions {
         }
     }
 
-    /**
-     * The identity of a client and the sequence numbers of its writes. They let a node recognize a write that it has
-     * applied already. Thread-safe.
-     */
+    /** A client id and its write sequence numbers, which nodes use to deduplicate retries. Thread-safe. */
     private static final class WriteSession {
         private static final int CLIENT_ID_BYTES = 16;
 
@@ -109,7 +106,7 @@ final class Sessions {
 
         private long last;
 
-        /** @param startMillis as a node has named it; 0: it must be fetched */
+        /** @param startMillis as reported by a node; 0 if it must be fetched */
         WriteSession(long startMillis) {
             var id = new byte[CLIENT_ID_BYTES];
             new SecureRandom().nextBytes(id);
@@ -118,15 +115,15 @@ final class Sessions {
         }
 
         /**
-         * Returns the number of a new write. Call {@link #end} for every number: nodes remember all outcomes since the
-         * oldest number in flight.
+         * Allocates a sequence number. The caller must {@link #end} it, because nodes retain all outcomes from the
+         * oldest in-flight number onward.
          */
         synchronized long begin() {
             open.add(++last);
             return last;
         }
 
-        /** Releases a number whose write will not be sent again. */
+        /** Releases a number whose write will not be retried. */
         synchronized void end(long sequence) {
             open.remove(sequence);
         }

@@ -8,7 +8,7 @@ public final class SetOptions {
     /** No condition, and the table's default time to live. */
     public static final SetOptions DEFAULT = new SetOptions(SetRequest.newBuilder());
 
-    /** Everything but the key and the value. */
+    /** The request template, without the key and value. */
     private final SetRequest request;
 
     private SetOptions(SetRequest.Builder request) {
@@ -16,16 +16,16 @@ public final class SetOptions {
     }
 
     /**
-     * Gives the key a time to live. After it the key has no value.
+     * Makes the key expire after the given time.
      *
-     * @param timeToLive above zero; rounded up to milliseconds
-     * @throws IllegalArgumentException if it is not above zero
+     * @param timeToLive must be positive; rounded up to milliseconds
+     * @throws IllegalArgumentException if it is not positive
      */
     public SetOptions expiringAfter(Duration timeToLive) {
         return new SetOptions(request().setTimeToLiveMillis(Millis.of("a time to live", timeToLive)));
     }
 
-    /** Lets the key live until it is removed, whatever the table's default is. */
+    /** Makes the key never expire, regardless of the table's default. */
     public SetOptions neverExpiring() {
         return new SetOptions(request().setTimeToLiveMillis(0));
     }
@@ -35,12 +35,12 @@ public final class SetOptions {
         return new SetOptions(request().setCondition(condition.message()));
     }
 
-    /** Asks for the value that the key had before. */
+    /** Includes the previous value in the result. */
     public SetOptions returningPrevious() {
         return new SetOptions(request().setReturnPrevious(true));
     }
 
-    /** Begins a request with these options. */
+    /** Returns a request builder with these options. */
     SetRequest.Builder request() {
         return request.toBuilder();
     }

@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
-/** A table with the settings of its calls. */
+/** A table and the settings for calls to it. */
 record TableScope(
         String table,
         RetryingInvoker calls,
@@ -29,17 +29,17 @@ record TableScope(
     }
 
     /**
-     * Begins a call about one partition.
+     * Starts a single-partition call.
      *
      * @param key a key of this partition
-     * @param request only what is special to this method; see {@link RetryableCall}
+     * @param request only the method-specific fields; see {@link RetryableCall}
      */
     <Q, R, T> AittaFuture<T> begin(
             MethodDescriptor<Q, R> method, ByteString key, Message.Builder request, Function<R, T> result) {
         return begin(new RetryableCall.Single<>(this, method, key, request, result));
     }
 
-    /** Begins a call about a range, which can have keys in every partition. */
+    /** Starts a range call, which may span all partitions. */
     <Q, R, T> AittaFuture<T> begin(
             MethodDescriptor<Q, R> method, KeyRange range, Message.Builder request, Function<R, T> result) {
         return begin(new RetryableCall.Single<>(this, method, range.nearKey(), request, result) {

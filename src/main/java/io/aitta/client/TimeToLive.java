@@ -7,6 +7,6 @@ import java.util.Optional;
  * The time until a key expires.
  *
  * @param version the version of the key
- * @param remaining the time until the key expires, at least a millisecond; empty: it never expires
+ * @param remaining the time until the key expires, at least a millisecond; empty if it never expires
  */
 public record TimeToLive(long version, Optional<Duration> remaining) {}

@@ -15,8 +15,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 
 /**
- * Follows the topology until it or the client is closed. Nodes send only the differences between two topologies; the
- * listener gets whole ones. Thread-safe.
+ * Watches the topology until the watch or the client is closed. Nodes send deltas, and the listener receives full
+ * topologies. Thread-safe.
  */
 final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<Topology> {
     private final ResumableStream<WatchTopologyRequest, Topology> stream;
@@ -28,8 +28,8 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
 
     /**
      * @param timer the watch stops when it is shut down
-     * @param listener gets every newer topology, including those in which only the state of a node has changed,
-     *     on a thread of the transport, one call at a time
+     * @param listener receives every newer topology, including those in which only the state of a node has changed, on
+     *     a transport thread, one call at a time
      */
     TopologyWatch(Transport transport, Router router, ScheduledExecutorService timer, Consumer<Topology> listener) {
         this.listener = listener;
@@ -62,8 +62,8 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     }
 
     /**
-     * Returns the topology to which the changes apply. Throws if it is not the last one. The next stream then begins
-     * with a whole topology.
+     * Returns the topology that a delta applies to. Throws if that is not the last one received; the next stream then
+     * starts with a full topology.
      */
     private Topology base(Topology changes) {
         Topology base = last;
@@ -89,10 +89,10 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
     }
 
     /**
-     * Applies the differences between two topologies to the older one.
+     * Applies a delta to a topology.
      *
-     * @param changes the differences; their {@code base_epoch} is the epoch of {@code base}
-     * @return the newer topology, as a node would have sent it as a whole
+     * @param changes the delta; its {@code base_epoch} is the epoch of {@code base}
+     * @return the newer topology, as a node would have sent it in full
      */
     static Topology apply(Topology base, Topology changes) {
         var nodes = new TreeMap<String, Node>();
@@ -103,8 +103,7 @@ final class TopologyWatch implements AittaClient.Watch, ResumableStream.Handler<
         base.getTablesList().forEach(table -> tables.put(table.getName(), table));
         changes.getRemovedTablesList().forEach(tables::remove);
         changes.getTablesList().forEach(table -> tables.put(table.getName(), table));
-        // Ordered by table name, then by number. The newer state of a partition comes first, and so the older one is
-        // not added.
+        // Sorted by table name and partition number. Updated partitions are added first, so they take precedence.
         var partitions =
                 new TreeSet<>(Comparator.comparing(Partition::getTable).thenComparingInt(Partition::getPartition));
         partitions.addAll(changes.getPartitionsList());

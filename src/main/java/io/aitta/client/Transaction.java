@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.TransactionRequest;
 
 /**
- * Conditions and two lists of operations. If all conditions hold, the first list is done, else the second: all
- * operations of it or none, isolated from other writes. All keys must belong to one partition. Keys with the same hash
- * tag do: {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
+ * Conditions and two lists of operations. If all conditions hold, the first list is executed, otherwise the second,
+ * atomically and in isolation from other writes. All keys must belong to one partition. Keys with the same hash tag do:
+ * {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
  *
  * <pre>{@code
  * Transaction buy = Transaction.builder()
@@ -31,12 +31,12 @@ public final class Transaction {
         return new Builder();
     }
 
-    /** One atomic batch of operations without conditions. At least one operation. */
+    /** Creates an unconditional atomic batch of at least one operation. */
     public static Transaction of(Operation... operations) {
         return builder().then(operations).build();
     }
 
-    /** Begins a request with everything that is special to this transaction. */
+    /** Returns a request builder with this transaction's conditions and operations. */
     TransactionRequest.Builder request() {
         return request.toBuilder();
     }
@@ -46,10 +46,10 @@ public final class Transaction {
         return anyKey;
     }
 
-    /** Collects a transaction. Not thread-safe. */
+    /** Builds a transaction. Not thread-safe. */
     public static final class Builder {
         private final TransactionRequest.Builder request = TransactionRequest.newBuilder();
-        /** Null: there are neither conditions nor operations. */
+        /** Null if there are neither conditions nor operations. */
         private ByteString anyKey;
 
         private Builder() {}
@@ -66,7 +66,7 @@ public final class Transaction {
             return when(ByteString.copyFromUtf8(key), condition);
         }
 
-        /** Adds operations for the case that all conditions hold. Each sees the results of those before it. */
+        /** Adds operations to execute if all conditions hold. Each sees the results of those before it. */
         public Builder then(Operation... operations) {
             for (Operation operation : operations) {
                 request.addThenOperations(operation.message());
@@ -75,7 +75,7 @@ public final class Transaction {
             return this;
         }
 
-        /** Adds operations that are done if a condition does not hold. */
+        /** Adds operations to execute if any condition fails. */
         public Builder otherwise(Operation... operations) {
             for (Operation operation : operations) {
                 request.addElseOperations(operation.message());

@@ -6,10 +6,10 @@ import java.util.Optional;
 /**
  * The result of a {@link Transaction}.
  *
- * @param succeeded true if all conditions held and the operations of {@code then} were done, false if those of {@code
- *     otherwise} were
+ * @param succeeded true if all conditions held and the operations of {@code then} were executed, false if those of
+ *     {@code otherwise} were
  * @param version the new version of all keys that were written; 0 if none was
- * @param steps the results of the operations that were done, in their order
+ * @param steps the results of the operations that were executed, in order
  */
 public record TransactionResult(boolean succeeded, long version, List<Step> steps) {
     public TransactionResult {
@@ -59,20 +59,20 @@ public record TransactionResult(boolean succeeded, long version, List<Step> step
     /**
      * The value that a get has read.
      *
-     * @param position the position of the operation, from 0
-     * @throws IndexOutOfBoundsException if no operation was done there
-     * @throws IllegalArgumentException if it was another one
+     * @param position the position of the operation (zero-based)
+     * @throws IndexOutOfBoundsException if no operation was executed there
+     * @throws IllegalArgumentException if it was not a get
      */
     public Optional<VersionedValue> got(int position) {
         return step(position, Step.Got.class).value();
     }
 
-    /** The result of the append at this position. Throws as {@link #got}. */
+    /** The result of the append at this position. Throws the same exceptions as {@link #got}. */
     public Step.Appended appended(int position) {
         return step(position, Step.Appended.class);
     }
 
-    /** The result of the increment at this position. Throws as {@link #got}. */
+    /** The result of the increment at this position. Throws the same exceptions as {@link #got}. */
     public Step.Incremented incremented(int position) {
         return step(position, Step.Incremented.class);
     }
@@ -80,7 +80,7 @@ public record TransactionResult(boolean succeeded, long version, List<Step> step
     /**
      * The result of the operation at this position.
      *
-     * @throws IndexOutOfBoundsException if no operation was done there
+     * @throws IndexOutOfBoundsException if no operation was executed there
      * @throws IllegalArgumentException if it was of another kind
      */
     public <T extends Step> T step(int position, Class<T> kind) {

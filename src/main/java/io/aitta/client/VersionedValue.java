@@ -8,8 +8,8 @@ import java.util.Optional;
  * A value with its version.
  *
  * @param bytes the value, possibly empty
- * @param version a number above 0 that grows with every write of the key
- * @param timeToLive the time until the key expires, as of the read, at least a millisecond; empty: it never expires
+ * @param version a positive number that increases with every write of the key
+ * @param timeToLive the time until the key expires, as of the read, at least a millisecond; empty if it never expires
  */
 public record VersionedValue(ByteString bytes, long version, Optional<Duration> timeToLive) {
     /** A value that never expires. */

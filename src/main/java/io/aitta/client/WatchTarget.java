@@ -26,14 +26,14 @@ public final class WatchTarget {
     }
 
     /**
-     * All keys that begin with these bytes. A prefix with a whole hash tag, such as {@code user:{42}:}, costs least:
+     * All keys that start with these bytes. A prefix with a whole hash tag, such as {@code user:{42}:}, costs least:
      * only one partition is watched.
      */
     public static WatchTarget prefix(ByteString prefix) {
         return new WatchTarget(false, prefix);
     }
 
-    /** All keys that begin with this text. See {@link #prefix(ByteString)}. */
+    /** All keys that start with this text. See {@link #prefix(ByteString)}. */
     public static WatchTarget prefix(String prefix) {
         return prefix(ByteString.copyFromUtf8(prefix));
     }
@@ -48,7 +48,7 @@ public final class WatchTarget {
         return isKey ? request.setKey(name) : request.setPrefix(name);
     }
 
-    /** The place of the watched key; null for a prefix or a whole table. */
+    /** The routing target for the watched key; null for a prefix or a whole table. */
     Router.Place place(String table) {
         return isKey ? new Router.Place(table, name.toByteArray()) : null;
     }

@@ -1,7 +1,8 @@
 /**
  * The Java client of Aitta.
  *
- * <p>Make one {@link io.aitta.client.AittaClient} for a program, share it between threads, and close it at the end:
+ * <p>Create one {@link io.aitta.client.AittaClient} per application, share it between threads, and close it on
+ * shutdown:
  *
  * <pre>{@code
  * AittaClient client = AittaClient.builder()
@@ -48,7 +49,7 @@
  * }
  * }</pre>
  *
- * <p>One call can read or write many keys of any partitions. Each key has an outcome of its own:
+ * <p>One call can read or write multiple keys across partitions. Each key has its own outcome:
  *
  * <pre>{@code
  * for (ReadOutcome outcome : table.multiGet("a", "b").await()) {

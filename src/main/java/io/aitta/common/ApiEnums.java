@@ -4,8 +4,8 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
- * Converts the names of enum constants in the public API. Each begins with the name of its enum, as in
- * {@code ROLE_PRIMARY}. Its short name is the rest.
+ * Converts between full and short names of the public API's enum constants. The full name is prefixed with the enum's
+ * name, as in {@code ROLE_PRIMARY}; the short name omits the prefix.
  */
 public final class ApiEnums {
     private static final Pattern BETWEEN_WORDS = Pattern.compile("(?<=[a-z])(?=[A-Z])");

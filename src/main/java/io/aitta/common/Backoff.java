@@ -19,7 +19,7 @@ public record Backoff(long first, long max) {
     /**
      * Between half of {@link #delay} and all of it, so that clients that failed together do not retry together.
      *
-     * @param random returns a random number from 0 to below its argument
+     * @param random returns a random number between 0 (inclusive) and its argument (exclusive)
      */
     public long jitteredDelay(int retries, LongUnaryOperator random) {
         long half = delay(retries) / 2;

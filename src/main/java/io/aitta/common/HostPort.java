@@ -1,10 +1,10 @@
 package io.aitta.common;
 
-/** Formats a host and a port as one text. */
+/** Formats host and port pairs. */
 public final class HostPort {
     private HostPort() {}
 
-    /** {@code host:port}; an IPv6 address is put in brackets, so that its end can be distinguished from the port. */
+    /** Returns {@code host:port}, with an IPv6 address in brackets. */
     public static String of(String host, int port) {
         return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
     }

@@ -13,7 +13,7 @@ import java.util.Optional;
  * the same partition.
  */
 public final class KeyHash {
-    /** The number of slots, whatever the number of partitions. */
+    /** The number of hash slots, independent of the partition count. */
     public static final int SLOTS = 16_384;
 
     private static final char[] CRC16 = crc16Table();

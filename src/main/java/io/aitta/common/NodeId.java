@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
  * The stable name of a node. It is stored in the node's data directory, and stays the same when the node's address
  * changes.
  *
- * @param value 1 to 40 characters: a to z, 0 to 9 and '-', beginning with a letter or a digit
+ * @param value 1 to 40 characters: a to z, 0 to 9 and '-', starting with a letter or a digit
  */
 public record NodeId(String value) implements Comparable<NodeId> {
     private static final Pattern LEGAL = Pattern.compile("[a-z0-9][a-z0-9-]{0,39}");

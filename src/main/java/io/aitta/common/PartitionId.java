@@ -1,7 +1,7 @@
 package io.aitta.common;
 
 /**
- * The unique name of a partition. A table that is dropped and created again is another table, so the name contains the
+ * The unique name of a partition. A table that is dropped and recreated is a different table, so the name contains the
  * epoch in which the table was created.
  *
  * @param table the table's name

@@ -21,7 +21,10 @@ public final class SizeLimits {
     /** The maximum overhead of a log entry in a row or a message. */
     public static final int ENTRY_OVERHEAD = 32;
 
-    /** The size of the entries in one message to a secondary, which writes them as one row. A larger entry goes alone. */
+    /**
+     * The maximum size of the entries in one message to a secondary, which writes them as one row. A larger entry is
+     * sent on its own.
+     */
     public static final int APPEND = 900_000;
 
     /** The maximum size of an encoded operation. */
@@ -45,7 +48,7 @@ public final class SizeLimits {
     /** The maximum size of a log entry: one operation with its outcome, and the eviction of all other sessions. */
     public static final int ENTRY = OPERATION_CHANGES + OUTCOME + 250_000;
 
-    /** When an entry's operations have read and written rows of this size, the next one waits for another entry. */
+    /** Once an entry's operations have read and written this many bytes, further operations wait for the next entry. */
     public static final int ENTRY_WORK = 16 << 20;
 
     /**
@@ -54,7 +57,7 @@ public final class SizeLimits {
      */
     public static final int FIELDS_READ = 256 << 10;
 
-    /** A message between nodes is sent when it has about this size. */
+    /** The approximate size at which a message between nodes is flushed. */
     public static final int MESSAGE = 1 << 20;
 
     /**

@@ -31,9 +31,9 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.opentest4j.TestAbortedException;
 
 /**
- * A JUnit 5 extension that gives tests a real Aitta: one node in the test's JVM, or a cluster of nodes in JVMs of their own,
- * which the test can kill and restart. The nodes listen on free ports of 127.0.0.1 and keep their data in a temporary
- * directory.
+ * A JUnit 5 extension that gives tests a real Aitta: one node in the test's JVM, or a cluster of nodes in separate
+ * JVMs, which the test can kill and restart. The nodes listen on free ports of 127.0.0.1 and keep their data in a
+ * temporary directory.
  *
  * <pre>{@code
  * @RegisterExtension
@@ -48,9 +48,10 @@ import org.opentest4j.TestAbortedException;
  * }
  * }</pre>
  *
- * <p>In a static field, the nodes live as long as the test class; in an instance field, as long as the test instance; with {@link
- * #shared()}, until the JVM exits. Every test begins with all nodes running and ready, whatever the one before
- * has done to them. Thread-safe: tests may run in parallel if they use tables of their own and leave the nodes alone.
+ * <p>In a static field, the nodes live as long as the test class; in an instance field, as long as the test instance;
+ * with {@link #shared()}, until the JVM exits. Every test starts with all nodes running and ready, whatever the
+ * previous test did to them. Thread-safe: tests may run in parallel if they use their own tables and leave the nodes
+ * alone.
  */
 public final class AittaExtension
         implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, TestExecutionExceptionHandler {
@@ -75,7 +76,7 @@ public final class AittaExtension
     /** @param cleanups run when the last user has finished, the newest first */
     private record Running(Deployment nodes, AittaClient client, Deque<Runnable> cleanups) {}
 
-    /** JUnit closes what its stores hold, the last entry first. Before 5.13 it needs an interface of its own for that. */
+    /** JUnit closes store entries in reverse order. Before 5.13, they must implement its CloseableResource. */
     private record Cleanup(Runnable action) implements ExtensionContext.Store.CloseableResource, AutoCloseable {
         @Override
         public void close() {
@@ -97,7 +98,7 @@ public final class AittaExtension
     }
 
     /**
-     * A cluster of nodes in JVMs of their own, named n1, n2, and so on. Their gRPC ports must not use TLS.
+     * A cluster of nodes in separate JVMs, named n1, n2, and so on. Their gRPC ports must not use TLS.
      *
      * @param nodes at least 1; three survive the loss of one
      */
@@ -148,7 +149,7 @@ public final class AittaExtension
         return running().client();
     }
 
-    /** Another client, with a session of its own and further settings. It is closed after the test. */
+    /** Creates an additional client with its own session and custom settings. It is closed after the test. */
     public AittaClient newClient(UnaryOperator<AittaClient.Builder> settings) {
         var client = settings.apply(clientBuilder(running().nodes())).build();
         afterTest(client::close);
@@ -170,7 +171,7 @@ public final class AittaExtension
         String name = "test-" + TABLES.incrementAndGet();
         now.client().admin().createTable(request.setName(name).build());
         if (isShared || test.get() != null && hasOtherUsers()) {
-            // Otherwise the table goes with the nodes.
+            // The nodes outlive this test, so drop the table explicitly.
             afterTest(() -> drop(now, name));
         }
         return now.client().table(name);
@@ -276,7 +277,10 @@ public final class AittaExtension
         return users > 1;
     }
 
-    /** In {@code @BeforeAll} methods, and on threads that a test has started, this means after the test class. */
+    /**
+     * Registers a cleanup to run after the current test. If called from {@code @BeforeAll} or from a thread that a test
+     * started, it runs after the test class.
+     */
     private void afterTest(Runnable cleanup) {
         var current = test.get();
         if (current != null) {

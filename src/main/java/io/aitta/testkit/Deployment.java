@@ -17,7 +17,7 @@ sealed interface Deployment {
     /**
      * What to start. Shared extensions with equal specifications share their nodes.
      *
-     * @param forks the number of nodes in JVMs of their own; 0 for one node in this JVM
+     * @param forks the number of nodes in separate JVMs; 0 for one node in this JVM
      */
     record Spec(int forks, Map<String, String> settings, List<String> jvmOptions) {
         /** Returns when all nodes are ready. After a failure nothing is left running. */
@@ -35,7 +35,7 @@ sealed interface Deployment {
     /** Empty for a node in this JVM. */
     List<ForkedNode> forks();
 
-    /** Undoes the faults of a test, and waits until all nodes are ready. */
+    /** Reverts the faults that a test injected, and waits until all nodes are ready. */
     void recover();
 
     /** Stops the nodes, and deletes their data. */

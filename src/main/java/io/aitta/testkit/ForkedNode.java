@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * A node in a JVM of its own, which a test can kill, pause and restart. It runs {@code aitta serve} from the test's class
+ * A node in a separate JVM, which a test can kill, pause and restart. It runs {@code aitta serve} from the test's class
  * path, always with the same data directory and ports, and exits when the test's JVM does, unless it is paused then.
  *
  * <p>Methods that wait throw {@link IllegalStateException} after a timeout or an interrupt. Thread-safe, but only one
@@ -91,7 +91,7 @@ public class ForkedNode {
         return new InetSocketAddress(host, ports.http());
     }
 
-    /** {@code HOST:PORT} of the cluster port, as the seeds of other nodes name it. */
+    /** The cluster port's {@code HOST:PORT}, as listed in other nodes' seeds. */
     public String clusterAddress() {
         return host + ":" + ports.cluster();
     }
@@ -306,10 +306,10 @@ public class ForkedNode {
     }
 
     private void signal(String name) {
-        // Once the process is gone, its id may belong to another one.
+        // The pid of an exited process may have been reused.
         requireAlive();
         try {
-            // The shell's own kill, because minimal images have no program of that name.
+            // Use the shell builtin, because minimal images have no kill executable.
             var kill = new ProcessBuilder("sh", "-c", "kill -" + name + " " + pid())
                     .redirectErrorStream(true)
                     .start();

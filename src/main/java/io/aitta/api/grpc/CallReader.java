@@ -10,12 +10,12 @@ import io.aitta.proto.v1.PipelineRequest;
 import java.io.IOException;
 
 /**
- * Decodes the calls of one PipelineRequest one by one, when the session has capacity. A message of a few megabytes can
- * hold so many tiny calls that all of them together would take a hundred times as much memory.
+ * Decodes the calls of a PipelineRequest lazily, as the session has capacity. A message of a few megabytes can hold so
+ * many tiny calls that decoding them all would take a hundred times as much memory.
  */
 final class CallReader {
     private static final int CALLS_TAG = PipelineRequest.CALLS_FIELD_NUMBER << 3 | WireFormat.WIRETYPE_LENGTH_DELIMITED;
-    /** The objects that a call needs until it completes. */
+    /** The heap overhead of a pending call. */
     private static final int CALL_OVERHEAD_BYTES = 512;
 
     private final byte[] message;
@@ -23,7 +23,7 @@ final class CallReader {
     private long callBytes;
     private int tag;
 
-    /** @throws ApiException if the message does not decode */
+    /** @throws ApiException if the message cannot be decoded */
     CallReader(byte[] message) {
         this.message = message;
         this.input = CodedInputStream.newInstance(message);
@@ -36,7 +36,7 @@ final class CallReader {
 
     /**
      * @param memory is charged with {@link #callBytes} before the call is decoded
-     * @throws ApiException if the message does not decode, or the call does not fit into the memory budget
+     * @throws ApiException if the message cannot be decoded, or the call does not fit into the memory budget
      */
     PipelineCall next(Reservation memory) {
         try {
@@ -61,7 +61,7 @@ final class CallReader {
         return message.length;
     }
 
-    /** The approximate heap that the call that was read last takes. */
+    /** The approximate heap size of the most recently read call. */
     long callBytes() {
         return callBytes;
     }

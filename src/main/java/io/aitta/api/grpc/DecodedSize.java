@@ -7,8 +7,8 @@ import com.google.protobuf.WireFormat;
 import java.io.IOException;
 
 /**
- * Estimates the heap that a protobuf message will take, without decoding it. Its size on the wire says little: a field
- * of two bytes can become several objects, so a message of 9 MiB can fill a heap of 256 MiB.
+ * Estimates the heap that a protobuf message will take, without decoding it. The wire size is a poor guide: a field of
+ * two bytes can become several objects, so a message of 9 MiB can fill a heap of 256 MiB.
  */
 final class DecodedSize {
     private static final int FIELD_BYTES = 48;
@@ -26,7 +26,7 @@ final class DecodedSize {
         this.input = input;
     }
 
-    /** Returns bytes. For a malformed message, that is what the decoder allocates before it finds the error. */
+    /** Returns the estimate in bytes. For a malformed message, this is what the decoder allocates before it fails. */
     static long of(Descriptor type, byte[] bytes, int offset, int length) {
         if (length <= SMALL_MESSAGE_BYTES) {
             return length;

@@ -17,11 +17,10 @@ import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Splits the bytes of a request that arrives in chunks into messages. It holds at most one message and the bytes that
- * arrived with its end, and reads on only when the next message is wanted. As soon as a frame's header has arrived, its
- * length is checked and charged, before it takes any memory. After a rejection, and when no more messages are wanted,
- * it reads and drops the rest for a while: cancelling immediately would reset the stream, and the client would never
- * see the response.
+ * Splits the bytes of a request that arrives in chunks into messages. It holds at most one message and the rest of its
+ * last chunk, and reads more only on demand. As soon as a frame's header has arrived, its length is checked and
+ * charged, before it takes any memory. After a rejection, and when no more messages are wanted, it drains the remaining
+ * input for a while: cancelling immediately would reset the stream, and the client would never see the response.
  */
 final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
     private final Inlet<ByteString> in = Inlet.create("FrameSplitter.in");
@@ -35,9 +34,9 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
 
     /**
      * @param isSingle whether the request must be exactly one message
-     * @param memory takes the charge for the message that is being received. A single message stays charged until the
-     *     caller closes this
-     * @param consumed gets the number of input bytes that were copied or dropped
+     * @param memory accounts for the message that is being received. A single message stays charged until the caller
+     *     closes this
+     * @param consumed receives the number of input bytes that were copied or dropped
      */
     FrameSplitter(
             int maxMessageBytes, Duration drainTime, boolean isSingle, Reservation memory, LongConsumer consumed) {
@@ -104,7 +103,7 @@ final class FrameSplitter extends GraphStage<FlowShape<ByteString, byte[]>> {
             });
         }
 
-        /** Emits the next message if it is complete, otherwise reads on. */
+        /** Emits the next message if it is complete, otherwise pulls more input. */
         private void next() {
             try {
                 if (isWhole && !collected.isEmpty()) {

@@ -26,9 +26,9 @@ import java.util.function.LongSupplier;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Checks the bytes of one HTTP/2 client against the limits that pekko-http 1.3.0 lacks, and releases only complete
- * frames that have passed. It holds at most one frame and one header block. Of a DATA frame it reads only the header,
- * and the result shares the arrays of the input. Not thread-safe.
+ * Checks the bytes of one HTTP/2 client against the limits that pekko-http 1.3.0 lacks, and forwards only complete,
+ * valid frames. It holds at most one frame and one header block. DATA payloads are neither inspected nor copied. Not
+ * thread-safe.
  */
 final class FrameValidator {
     /** The initial value of SETTINGS_MAX_FRAME_SIZE. The server never announces another. */
@@ -49,7 +49,7 @@ final class FrameValidator {
     private final HeaderBlockValidator headers = new HeaderBlockValidator();
 
     private boolean hasPreface;
-    /** Received, but not released yet. */
+    /** Input that has not been forwarded yet. */
     private ByteString input = ByteString.emptyByteString();
 
     /** The fragments of an incomplete header block; null between blocks. */
@@ -82,7 +82,7 @@ final class FrameValidator {
     }
 
     /**
-     * Takes the next bytes from the client.
+     * Consumes the next bytes from the client.
      *
      * @return the bytes for the HTTP/2 engine; empty if no frame was completed
      * @throws Http2Violation if the connection must be closed; the validator must not be used after that
@@ -126,7 +126,8 @@ final class FrameValidator {
         int stream = readInt(input, offset + 5, 4);
         int payload = offset + HEADER_BYTES;
         if (stream < 0) {
-            // The engine does not mask this bit. It would ignore a reset for which Http2Streams releases the stream.
+            // The engine does not mask the reserved bit. It would ignore such a reset, while Http2Streams would release
+            // the stream's memory.
             throw new Http2Violation(PROTOCOL_ERROR, "a stream id has the reserved bit set");
         }
         if (block == null ? type == CONTINUATION : type != CONTINUATION || stream != blockStream) {
@@ -146,7 +147,7 @@ final class FrameValidator {
             }
             case CONTINUATION -> addFragment(input.slice(payload, payload + length), length, flags);
             case SETTINGS -> {
-                // Each byte counts, because the engine visits all streams for each setting of the window size.
+                // Weighted by length, because the engine iterates over all streams for each window size setting.
                 countControlFrames(1 + length);
                 clampSettings(payload, length);
             }
@@ -181,7 +182,7 @@ final class FrameValidator {
     }
 
     /**
-     * Resets two settings by which the client would choose how much memory the engine uses: it keeps response headers
+     * Clamps two settings that would let the client control how much memory the engine uses: it keeps response headers
      * up to the table size, and buffers two frames for each stream that is not read. Both are upper bounds, so a server
      * may stay below them.
      */

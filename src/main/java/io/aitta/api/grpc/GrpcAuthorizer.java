@@ -35,7 +35,7 @@ final class GrpcAuthorizer {
      * Identifies the caller.
      *
      * @param permission the permission that the called method needs
-     * @throws ApiException if the caller is unknown and the method is not open to everybody
+     * @throws ApiException if the caller is unknown and the method requires authentication
      */
     Rights authenticate(RpcPermission permission, HttpRequest request) {
         if (permission.isOpen()) {
@@ -66,7 +66,7 @@ final class GrpcAuthorizer {
     /**
      * Counts a request against the quota of its table.
      *
-     * @throws ApiException if the quota is used up
+     * @throws ApiException if the quota is exhausted
      */
     void takeQuota(RpcPermission what, Message request) {
         String table = quotas.isEmpty() ? null : what.tableOfKeys(request);
@@ -97,10 +97,10 @@ final class GrpcAuthorizer {
         return ApiException.of(denied);
     }
 
-    /** The caller of one call or one streaming session, with the permissions of this caller. Thread-safe. */
+    /** The identity and permissions of the caller of one call or streaming session. Thread-safe. */
     final class Rights {
         private final RpcPermission permission;
-        /** Null if access is open to everybody. */
+        /** Null if no authentication is required. */
         private final Principal caller;
 
         private final String from;
@@ -120,7 +120,7 @@ final class GrpcAuthorizer {
          * Checks the permission for a request and the quota of its table.
          *
          * @param needed the permission that the request's method needs; each call of a streaming session has its own
-         * @throws ApiException if the caller lacks the permission, or the quota is used up
+         * @throws ApiException if the caller lacks the permission, or the quota is exhausted
          */
         void admit(RpcPermission needed, Message request) {
             if (access != Authorizer.OPEN || !quotas.isEmpty()) {

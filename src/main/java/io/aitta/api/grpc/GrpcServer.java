@@ -48,7 +48,7 @@ import org.apache.pekko.stream.javadsl.Tcp.ServerBinding;
  * server reflection. The settings of the HTTP server are in aitta-grpc.conf.
  */
 public final class GrpcServer {
-    /** The services at this port. */
+    /** The services exposed on this port. */
     private static final List<ServiceDescriptor> SERVICES = Stream.of(
                     KvProto.getDescriptor(),
                     AdminProto.getDescriptor(),
@@ -178,7 +178,7 @@ public final class GrpcServer {
                         dispatcher);
     }
 
-    /** The address of the open port. It has the real number if the settings ask for any free port. */
+    /** The bound address, with the actual port number if an ephemeral port was configured. */
     public InetSocketAddress address() {
         return binding.localAddress();
     }
@@ -187,7 +187,7 @@ public final class GrpcServer {
      * Closes the port. New requests and open watches fail with STOPPING, and clients are told to use another node.
      * Requests in progress may finish; a streaming session closes when its calls have completed.
      *
-     * @param timeout the longest time for requests in progress; later ones are aborted
+     * @param timeout the grace period for in-flight requests, after which they are aborted
      */
     public CompletionStage<Done> close(Duration timeout) {
         admission.stop();

@@ -9,7 +9,7 @@ import org.apache.pekko.http.shaded.com.twitter.hpack.Decoder;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Limits what the header blocks of one connection decode to. The encoded size says little: in HPACK (RFC 7541), one
+ * Limits the decoded size of a connection's header blocks. The encoded size is a poor guide: in HPACK (RFC 7541), one
  * byte can refer to a field of 4 KiB. Blocks are measured with a second instance of Pekko's own decoder, so that an
  * attacker cannot exploit differences between two implementations. It must see every block, in order. Not thread-safe.
  */
@@ -32,7 +32,7 @@ final class HeaderBlockValidator {
     private int elements;
     private int maxHeapBytes;
 
-    /** The approximate heap that the largest of all blocks so far takes when it is parsed. */
+    /** The approximate heap size, once parsed, of the largest block so far. */
     int maxHeapBytes() {
         return maxHeapBytes;
     }

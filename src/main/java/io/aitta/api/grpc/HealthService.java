@@ -23,7 +23,7 @@ import org.apache.pekko.stream.javadsl.Source;
  * @param ready must be cheap and never block
  */
 record HealthService(BooleanSupplier ready, Set<String> services) implements Health {
-    /** The interval at which watchers are notified of changes. */
+    /** The interval at which watchers are notified of status changes. */
     private static final Duration WATCH_INTERVAL = Duration.ofMillis(500);
 
     @Override

@@ -62,8 +62,8 @@ final class Http2Frames {
     }
 
     /**
-     * A GOAWAY frame that makes the calls of a gRPC client fail with this reason. It says that any request may have
-     * been processed. Otherwise the client would reconnect and send its requests again immediately, a thousand times.
+     * A GOAWAY frame that fails a gRPC client's calls with this reason. It marks all streams as possibly processed,
+     * because the client would otherwise reconnect and resend its requests in a tight loop.
      */
     static ByteString goAway(int errorCode, String reason) {
         byte[] text = reason.getBytes(StandardCharsets.UTF_8);

@@ -22,23 +22,29 @@ import org.apache.pekko.util.ByteString;
  * Sits between one client (after TLS) and Pekko's HTTP/2 engine. The engine gets only what {@link FrameValidator} has
  * passed. A client that fails the validation gets GOAWAY with the reason, and is disconnected.
  *
- * <p>The guard also disconnects when the engine reports a connection error. The engine itself would send GOAWAY and go
- * on reading, so a client could have its streams closed by errors and evade the limit on resets (CVE-2025-8671).
+ * <p>The guard also disconnects when the engine reports a connection error. The engine itself would send GOAWAY and
+ * keep reading, so a client could have its streams closed by errors and evade the limit on resets (CVE-2025-8671).
  *
  * <p>It charges the connection's input to the memory budget, reports all frames to {@link Http2Streams}, and
  * disconnects when the budget evicts the connection. It reads even while the engine does not, because input would
- * otherwise pile up in the TLS stage, where nobody counts it. Flow control keeps a proper client from sending much
- * meanwhile.
+ * otherwise pile up in the TLS stage, where it is not accounted for. Flow control keeps a well-behaved client from
+ * sending much meanwhile.
  */
 final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, ByteString, ByteString>> {
-    /** The time between the last bytes and closing. Without it, the TCP reset could make the client discard them. */
+    /**
+     * The delay between the final write and the close. Without it, the TCP reset could make the client discard unread
+     * data.
+     */
     static final Duration LINGER = Duration.ofMillis(300);
     /** Shorter, because the memory of an evicted connection counts as free already. */
     private static final Duration EVICTION_LINGER = Duration.ofMillis(10);
 
     private static final int CHUNK_OVERHEAD_BYTES = 48;
 
-    /** With this, a client rejects a call with too much metadata itself, and its other calls continue. */
+    /**
+     * Advertises the header limit, so that a client fails a call with oversized metadata locally and keeps its
+     * connection.
+     */
     private static final ByteString HEADER_LIMIT =
             Http2Frames.settings(Http2Frames.MAX_HEADER_LIST_SIZE, HeaderBlockValidator.MAX_LIST_BYTES);
 
@@ -55,7 +61,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
     private final Http2Streams streams;
     private final Consumer<String> onError;
 
-    /** @param onError gets the reason if the connection is closed for an error; called at most once */
+    /** @param onError receives the reason if the connection is closed for an error; called at most once */
     Http2Guard(Http2Streams streams, Consumer<String> onError) {
         this.streams = streams;
         this.onError = onError;
@@ -75,7 +81,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
         /** The engine's output is held back, because a client of another protocol could not read it. */
         AWAITING_PREFACE,
         OPEN,
-        /** The last bytes are on their way. Nothing else passes in either direction. */
+        /** The final bytes are being flushed. All other traffic is blocked. */
         CLOSING
     }
 
@@ -89,7 +95,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
         private final ArrayDeque<ByteString> chunks = new ArrayDeque<>();
 
         private long chunksBytes;
-        /** Valid frames that the engine has not taken. */
+        /** Validated frames that the engine has not pulled yet. */
         private ByteString frames = ByteString.emptyByteString();
         /** The size of the input that {@link #frames} is a slice of. */
         private int framesChunkBytes;
@@ -110,7 +116,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
 
         @Override
         public void postStop() {
-            // Calls in progress can keep the stages of their connection reachable.
+            // Release the buffers, because in-flight calls can keep this stage reachable.
             chunks.clear();
         }
 
@@ -270,8 +276,8 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
         }
 
         /**
-         * Resets the connection, since a regular close would wait for a client that does not read. The engine takes
-         * this type of exception for a lost connection, and any other for a bug that it must log.
+         * Resets the connection, since a regular close would wait for a client that does not read. The engine treats
+         * this exception type as a lost connection, and logs any other as a bug.
          */
         private void abort() {
             failStage(new StreamTcpException("the connection was closed"));

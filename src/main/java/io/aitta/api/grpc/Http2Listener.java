@@ -60,7 +60,7 @@ final class Http2Listener {
     private static final Logger LOG = LoggerFactory.getLogger(Http2Listener.class);
     /** HTTP/1.1 is negotiated only so that a browser can be told what this port is. */
     private static final String[] ALPN_PROTOCOLS = {"h2", "http/1.1"};
-    /** The stages and HPACK tables of an idle connection, and its output on the way to the socket. */
+    /** The heap overhead of an idle connection: stream stages, HPACK tables and buffered output. */
     private static final int CONNECTION_BYTES = 64 << 10;
     /** The elements that the TLS stage buffers in each direction. */
     private static final int TLS_BUFFER = 4;
@@ -90,7 +90,7 @@ final class Http2Listener {
     private final LogLimiter errorLog =
             new LogLimiter(1, count -> LOG.warn("{} more gRPC connections were closed for errors", count));
 
-    /** @param tls empty: connections are not encrypted */
+    /** @param tls empty if connections are not encrypted */
     Http2Listener(ActorSystem system, GrpcSettings settings, Optional<Tls> tls, MemoryBudget budget, Handler handler) {
         this.system = system;
         this.budget = budget;
@@ -170,7 +170,7 @@ final class Http2Listener {
                 .asJava();
     }
 
-    @SuppressWarnings("unchecked") // Every response of the Java API is one of the Scala API.
+    @SuppressWarnings("unchecked") // Every javadsl response is also a scaladsl response.
     private Future<org.apache.pekko.http.scaladsl.model.HttpResponse> call(HttpRequest request, Http2Streams streams) {
         try {
             int id = (Integer) request.getAttribute(Http2$.MODULE$.streamId()).orElseThrow();

@@ -29,7 +29,7 @@ import org.apache.pekko.util.ByteString;
 final class Http2Streams {
     /** The engine's state for a stream, without the headers. */
     private static final int STREAM_BYTES = 2 << 10;
-    /** The objects around a buffered DATA frame, which may have a payload of one byte. */
+    /** The heap overhead of a buffered DATA frame, whose payload may be a single byte. */
     private static final int FRAME_OVERHEAD_BYTES = 96;
 
     /** The response on a stream that was reset. The engine drops it. */
@@ -37,7 +37,7 @@ final class Http2Streams {
 
     private final Account account;
     private final Map<Integer, Stream> open = new ConcurrentHashMap<>();
-    /** Only the guard uses this. */
+    /** Accessed only by the guard. */
     private int lastId;
 
     Http2Streams(Account account) {
@@ -49,9 +49,10 @@ final class Http2Streams {
     }
 
     /**
-     * Passes a request to the handler, unless its stream was reset. The result completes at the latest with a reset. The
-     * engine awaits only as many results as there may be streams, and queues further requests without a limit. So a client
-     * could otherwise reset slow calls, and then fill that queue with requests that are reset, and no longer charged.
+     * Passes a request to the handler, unless its stream was reset. A later reset completes the result early. This
+     * matters because the engine limits the number of pending results, but queues further requests without bound. A
+     * client could otherwise occupy all slots with slow calls, reset them, and fill the queue with reset requests that
+     * are no longer charged.
      */
     CompletionStage<HttpResponse> handle(int id, HttpRequest request, Http2Listener.Handler handler) throws Exception {
         Stream stream = open.get(id);
@@ -61,7 +62,7 @@ final class Http2Streams {
     }
 
     /**
-     * Takes a complete frame on its way to the engine.
+     * Records a complete inbound frame.
      *
      * @param headerBytes an upper bound of the heap that the headers of a request take
      */
@@ -84,7 +85,7 @@ final class Http2Streams {
         }
     }
 
-    /** Takes a complete frame on its way to the client. */
+    /** Records a complete outbound frame. */
     void sent(ByteString frame) {
         int type = frame.apply(3);
         int id = streamId(frame);
@@ -122,7 +123,7 @@ final class Http2Streams {
     final class Stream {
         private final Reservation memory = account.reserve();
         private final CompletableFuture<HttpResponse> reset = new CompletableFuture<>();
-        // Only the guard uses these.
+        // Accessed only by the guard.
         private boolean isRequestComplete;
         private boolean isResponseComplete;
 
@@ -146,7 +147,7 @@ final class Http2Streams {
             return memory;
         }
 
-        /** Reports that the handler has taken bytes of the request, and charges for them itself if it keeps them. */
+        /** Reports that the handler has consumed request bytes. If it retains them, it must charge for them itself. */
         synchronized void consumed(long bytes) {
             if (unconsumedPayload > 0) {
                 long payload = Math.min(bytes, unconsumedPayload);

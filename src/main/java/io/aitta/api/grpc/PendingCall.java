@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * One call of a streaming session that waits for its response. If two responses arrive, the first one counts.
+ * A call in a streaming session that is waiting for its response. If two responses arrive, the first one wins.
  * Thread-safe.
  */
 final class PendingCall extends AtomicReference<PipelineResult> {
@@ -20,7 +20,7 @@ final class PendingCall extends AtomicReference<PipelineResult> {
     final long id;
     /** Whether no other call has this id. */
     final boolean ownsId;
-    /** The approximate heap that the call takes. */
+    /** The approximate heap size of the call. */
     final long bytes;
     /** The number of values that the call reads. */
     final int reads;
@@ -29,10 +29,7 @@ final class PendingCall extends AtomicReference<PipelineResult> {
 
     final transient RequestContext context;
 
-    /**
-     * The field of the {@code PipelineResult} that takes the response; null if this node does not know the call's
-     * request.
-     */
+    /** The {@code PipelineResult} field for the response; null if this node does not recognize the request type. */
     private final transient FieldDescriptor response;
 
     private final transient RequestRecorder recorder;

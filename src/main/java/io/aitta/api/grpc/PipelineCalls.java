@@ -43,7 +43,7 @@ final class PipelineCalls {
     private final long defaultNanos;
     private final long maxNanos;
 
-    /** @param rpcs among them the methods of the Kv service */
+    /** @param rpcs must include the methods of the Kv service */
     PipelineCalls(
             List<Rpc> rpcs,
             Function<Call, KvService> kv,
@@ -99,7 +99,7 @@ final class PipelineCalls {
      * Starts calls in order. Each completes once, on any thread, now or later.
      *
      * @param rights the rights of the caller
-     * @param account of the connection; once it is closed, no more reads start
+     * @param account the connection's account; once it is closed, no more reads start
      */
     void begin(List<PipelineStage.OpenedCall> calls, GrpcAuthorizer.Rights rights, Account account) {
         long now = System.nanoTime();

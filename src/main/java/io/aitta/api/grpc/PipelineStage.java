@@ -34,16 +34,16 @@ import org.apache.pekko.stream.stage.GraphStageLogic;
  * ready. Responses that are ready at the same time share a message. While its {@link PipelineWindow} is closed, a
  * session reads nothing more: back-pressure for slow clients and slow partitions.
  *
- * <p>It closes when the client has closed its side and has all responses, when a message is too large or does not
- * decode, or when the node stops and the calls in progress have completed. If it closes earlier or the client cancels
+ * <p>It closes when the client has closed its side and has all responses, when a message is too large or cannot be
+ * decoded, or when the node stops and the calls in progress have completed. If it closes earlier or the client cancels
  * it, calls in progress continue, and their responses are dropped.
  */
 final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>> {
     /**
-     * The maximum number of calls that begin together. Between two such groups the size of the responses is checked.
+     * The maximum number of calls started in one pass. The size of the buffered responses is checked between passes.
      */
     private static final int CALLS_AT_ONCE = 128;
-    /** The maximum size of a message of responses. A single response may be larger and is sent alone. */
+    /** The maximum size of a response batch. A larger response is sent on its own. */
     private static final int MESSAGE_BYTES = 512 << 10;
 
     private final Inlet<byte[]> in = Inlet.create("PipelineStage.in");
@@ -56,7 +56,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
     private final RequestIds origin;
 
     /**
-     * @param account of the connection
+     * @param account the connection's account
      * @param rights the rights of the caller
      * @param origin the client's ids, for all calls
      */
@@ -86,7 +86,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
     record OpenedCall(PipelineCall request, PendingCall call) {}
 
     private final class Logic extends GraphStageLogic {
-        /** Responses that any thread has delivered, in arrival order. */
+        /** Responses delivered from any thread, in arrival order. */
         private final Queue<PendingCall> responded = new ConcurrentLinkedQueue<>();
         /** Whether this stage will look at {@link #responded} again without a wake-up. */
         private final AtomicBoolean awake = new AtomicBoolean();
@@ -101,7 +101,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         private final ArrayDeque<PendingCall> ready = new ArrayDeque<>();
         /** The bytes of calls without responses, and of the responses in {@link #ready}. */
         private long heldBytes;
-        /** Holds {@link #heldBytes}, the responses in {@link #responded}, and the message of {@link #rest}. */
+        /** Accounts for {@link #heldBytes}, the responses in {@link #responded}, and the message of {@link #rest}. */
         private final Reservation memory = account.reserve();
 
         private final PipelineWindow window = new PipelineWindow(admission.memory(), admission.limits());
@@ -173,7 +173,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
         public void postStop() {
             ended = true;
             memory.close();
-            // Calls in progress keep this object reachable.
+            // Release the buffers, because in-flight calls keep this object reachable.
             responded.clear();
             ready.clear();
             rest = null;
@@ -192,7 +192,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             proceed();
         }
 
-        /** Takes a response. Called by any thread. */
+        /** Accepts a response. May be called from any thread. */
         private void responded(PendingCall call) {
             if (call.admitted) {
                 admission.leave();
@@ -207,7 +207,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             }
         }
 
-        /** Sends the responses and starts the calls that are possible now. */
+        /** Sends as many responses and starts as many calls as currently possible. */
         private void proceed() {
             try {
                 do {
@@ -238,7 +238,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             return window.isOpen(held, heldBytes);
         }
 
-        /** @throws ApiException if a call does not decode; the calls before it have started */
+        /** @throws ApiException if a call cannot be decoded; the calls before it have started */
         private void beginSome() {
             List<OpenedCall> some = new ArrayList<>();
             try {

@@ -18,7 +18,7 @@ import org.apache.pekko.japi.function.Function;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.util.ByteString;
 
-/** Server reflection (v1alpha), by Pekko gRPC. A stream over which a client sends more than a limit is reset. */
+/** Server reflection (v1alpha), implemented by Pekko gRPC. A stream is reset if its input exceeds a size limit. */
 final class Reflection {
     private static final int MAX_BYTES = 256 << 10;
 
@@ -64,9 +64,9 @@ final class Reflection {
         return request.getUri().getPathString().startsWith(prefix);
     }
 
-    /** Removes the headers that would turn on decompression and compression without a limit. */
+    /** Strips the encoding headers, which would enable unbounded compression and decompression. */
     CompletionStage<HttpResponse> handle(HttpRequest request, Http2Streams.Stream stream) throws Exception {
-        // Pekko gRPC does not expose its buffer size. A response is smaller than this too.
+        // Pekko gRPC does not expose its buffer size, so charge the worst case for both request and response.
         stream.memory().add(2 * MAX_BYTES);
         HttpRequest bounded = (HttpRequest) request.removeHeader("grpc-encoding")
                 .removeHeader("grpc-accept-encoding")

@@ -35,7 +35,7 @@ final class Rpc {
     final MethodDescriptor method;
     final RpcPermission permission;
     final RequestMetrics.Operation operation;
-    /** The request's field with the name of a table; null if it has none. */
+    /** The request field that names the table; null if there is none. */
     private final FieldDescriptor table;
     /** An empty request of the generated class; null if the requests are a stream. */
     private final Message prototype;
@@ -80,9 +80,9 @@ final class Rpc {
     /**
      * Decodes a request.
      *
-     * @param offset the position of its first byte. It ends with the last byte of {@code bytes}
+     * @param offset the start of the request, which extends to the end of {@code bytes}
      * @param memory is resized to the decoded request
-     * @throws ApiException if it does not decode, or does not fit into the memory budget
+     * @throws ApiException if it cannot be decoded, or does not fit into the memory budget
      */
     Message decode(byte[] bytes, int offset, Reservation memory) {
         memory.resize(DecodedSize.of(method.getInputType(), bytes, offset, bytes.length - offset));

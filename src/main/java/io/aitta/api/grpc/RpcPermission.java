@@ -10,7 +10,7 @@ import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.OptionsProto;
 import io.grpc.health.v1.HealthProto;
 
-/** The permission that a caller needs for one method, as the method's options in the .proto file say. Immutable. */
+/** The permission that a method requires, as declared by its options in the .proto file. Immutable. */
 final class RpcPermission {
     private final String name;
     private final boolean isOpen;

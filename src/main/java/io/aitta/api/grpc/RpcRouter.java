@@ -55,9 +55,9 @@ import scala.PartialFunction;
  */
 final class RpcRouter {
     private static final Set<String> GRPC_CONTENT = Set.of("grpc", "grpc+proto");
-    /** How long the rest of a request that was rejected is read and dropped, so that its client sees the response. */
+    /** How long a rejected request is drained, so that its client sees the response. */
     private static final Duration DRAIN_TIME = Duration.ofSeconds(10);
-    /** The stages of an idle watch, scan or session, or of an incomplete health check. */
+    /** The heap overhead of an idle watch, scan or session, or of an incomplete health check. */
     private static final int STREAM_BYTES = 12 << 10;
     /** Converts any failure to a gRPC status with google.rpc details, in the form that Pekko gRPC needs. */
     private static final Function<ActorSystem, Function<Throwable, Trailers>> TRAILERS =
@@ -146,7 +146,9 @@ final class RpcRouter {
         return new RequestContext(operation, RequestIds.of(request), System.nanoTime());
     }
 
-    /** Calls that need no token must not use up the limits of those that do. The memory budget bounds their number. */
+    /**
+     * Unauthenticated calls must not consume the permits of authenticated ones. The memory budget bounds their number.
+     */
     private static void releaseIfOpen(Rpc rpc, AdmissionControl.Ticket ticket) {
         if (rpc.permission.isOpen()) {
             ticket.close();
@@ -164,7 +166,7 @@ final class RpcRouter {
         return handler.handle(request, stream);
     }
 
-    /** Serves a session. It has no deadline and does not count as a request; its calls count one by one. */
+    /** Serves a session. It has no deadline and does not count as a request; its calls are counted individually. */
     private HttpResponse serveSession(
             HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, RequestIds origin) {
         stream.memory().add(STREAM_BYTES);
@@ -257,7 +259,7 @@ final class RpcRouter {
         return ApiException.outcomeUnknown("the connection was closed before the response was sent", false);
     }
 
-    /** Responds with a stream. It counts as open only from its start, because some streams are never started. */
+    /** Serves a streaming response. It is counted as open only once it starts, because some streams never do. */
     private HttpResponse serveStream(
             Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
         // The request is kept for the whole stream.
@@ -288,7 +290,7 @@ final class RpcRouter {
         }
         return responses
                 .map(reply -> {
-                    // The permission may have been withdrawn since the stream began.
+                    // The permission may have been revoked since the stream started.
                     rights.require(message);
                     return (Message) reply;
                 })
@@ -328,9 +330,7 @@ final class RpcRouter {
         return new Trailers(status, details.build());
     }
 
-    /**
-     * Cancelling the rest of the request would reset the stream before its response is sent; so it is read and dropped.
-     */
+    /** Drains the rest of the request, because cancelling it would reset the stream before the response is sent. */
     private CompletionStage<HttpResponse> reject(HttpRequest request, HttpResponse response) {
         if (!(request.entity() instanceof HttpEntity.Strict)) {
             request.entity().getDataBytes().takeWithin(DRAIN_TIME).runWith(Sink.ignore(), materializer);

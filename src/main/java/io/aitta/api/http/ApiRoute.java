@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  *
  * @param path below {@code /aitta/v1}, such as {@code /nodes/{node}/drain}; names in braces are fields of the request
  * @param need the permission that the caller needs
- * @param table the field of the request that names a table, for which the caller needs the permission; empty: none
+ * @param table the field of the request that names a table, for which the caller needs the permission; empty if none
  */
 public record ApiRoute(
         MethodDescriptor rpc, Method method, String path, HttpGuard.Need need, String table, Calls calls) {
@@ -133,7 +133,7 @@ public record ApiRoute(
         return path.endsWith(KEY);
     }
 
-    /** The request's fields in the path, in their order. */
+    /** The request's fields in the path, in order. */
     List<String> variables() {
         return variables(path);
     }
@@ -144,7 +144,7 @@ public record ApiRoute(
 
     /**
      * @param segments the segments of a path below {@code /aitta/v1}, percent-decoded, including empty ones
-     * @return the values of the variables, in their order; empty if the path does not match
+     * @return the values of the variables, in order; empty if the path does not match
      */
     Optional<List<ByteString>> match(List<ByteString> segments) {
         String[] own = path.substring(1).split("/");
@@ -166,7 +166,7 @@ public record ApiRoute(
         return Optional.of(values);
     }
 
-    /** Joins all segments from index {@code first} on into one. */
+    /** Merges the segments from index {@code first} onward into one. */
     private static List<ByteString> joinedFrom(int first, List<ByteString> segments) {
         if (segments.size() <= first) {
             return segments;

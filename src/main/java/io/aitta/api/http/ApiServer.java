@@ -67,7 +67,7 @@ final class ApiServer {
             ApiException.of(ErrorReason.REQUEST_TOO_LARGE, "the body is larger than " + MAX_BODY_BYTES + " bytes");
     private static final ApiException STUCK = ApiException.outcomeUnknown(
             "this node did not complete the request in time; its disk may be stalled", true);
-    /** The overhead of a request line beyond its path. Clients of a proxy send the scheme and the host too. */
+    /** Matches the parts of a request target other than its path. Proxy clients also send the scheme and host. */
     private static final Pattern ORIGIN_AND_QUERY = Pattern.compile("^[^/]*://[^/]*|\\?.*");
 
     private static final Logger LOG = LoggerFactory.getLogger(ApiServer.class);
@@ -84,7 +84,7 @@ final class ApiServer {
     private final RequestBodies bodies;
     private final AdmissionControl admission;
     private final RequestRecorder recorder;
-    /** The metrics of the routes for a key, by the name of the route. */
+    /** The metrics of the key routes, by route name. */
     private final Map<String, RequestMetrics.Operation> operations;
 
     /**
@@ -123,7 +123,7 @@ final class ApiServer {
         return path.equals(PREFIX) || path.startsWith(PREFIX + "/");
     }
 
-    /** The permission that a request needs. A request without a route needs the permission to read. */
+    /** The permission that a request requires. Requests that match no route require read permission. */
     Wanted wanted(HttpRequest request) {
         return routeOf(request)
                 .map(found -> new Wanted(found.route.need(), found.route.name(), table(found, request)))
@@ -191,7 +191,7 @@ final class ApiServer {
                 "value",
                 "the value is larger than aitta.limits.value-bytes = " + maxBytes);
         admission.enter();
-        // A connection has one request at a time, so the request stands for it.
+        // A connection serves one request at a time, so an account per request is equivalent to one per connection.
         var account = admission.memory().open("the HTTP request from " + AuditLog.from(request), 0);
         account.authenticated();
         var upload = account.reserve();
@@ -259,7 +259,7 @@ final class ApiServer {
                                 + request.method().value());
     }
 
-    /** The routes with the path of a request, for any method. */
+    /** The routes that match the request's path, regardless of method. */
     private Stream<Found> routesAt(HttpRequest request) {
         if (!isForApi(request)) {
             return Stream.empty();
@@ -395,7 +395,7 @@ final class ApiServer {
     private static String json(Message message) {
         try {
             String json = PRINTER.print(message);
-            // The printer escapes characters for HTML. Undo that, so that people can read the text.
+            // The printer escapes characters for HTML. Undo that, to keep the text readable.
             return json.contains("\\u00") ? JSON.readTree(json).toString() : json;
         } catch (InvalidProtocolBufferException | JsonProcessingException e) {
             throw new IllegalStateException("a message cannot be written as JSON", e);

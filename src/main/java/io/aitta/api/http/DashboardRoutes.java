@@ -24,14 +24,14 @@ import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Serves the dashboard: a page at {@code /} and its files below {@code /dashboard/}. They contain no data of the
- * cluster, so they need no token. The page gets its data from the admin API, which checks the token.
+ * Serves the dashboard: a page at {@code /} and its files below {@code /dashboard/}. They contain no cluster data, so
+ * they need no token. The page gets its data from the admin API, which checks the token.
  *
- * <p>Security headers allow the browser to load and run only files of this node. The files are read once and kept in
- * memory. A browser that already has a file gets status 304. Thread-safe.
+ * <p>Security headers allow the browser to load and run only files served by this node. The files are read once and
+ * kept in memory. A browser that already has a file gets status 304. Thread-safe.
  */
 public final class DashboardRoutes {
-    /** All files below {@link #PARTS}. Only these are served, so no path leads out of the directory. */
+    /** All files below {@link #PARTS}. Only these are served, which rules out path traversal. */
     static final List<String> FILES = List.of(
             PageFile.PAGE,
             "style.css",
@@ -68,7 +68,7 @@ public final class DashboardRoutes {
             RawHeader.create("Referrer-Policy", "no-referrer"),
             RawHeader.create("Cross-Origin-Opener-Policy", "same-origin"),
             RawHeader.create("Cross-Origin-Resource-Policy", "same-origin"),
-            // Browsers may store the files, but must ask before each use. So a page never mixes two versions after an
+            // Browsers may cache the files but must revalidate them, so a page never mixes two versions after an
             // upgrade.
             CacheControl.create(CacheDirectives.NO_CACHE));
 

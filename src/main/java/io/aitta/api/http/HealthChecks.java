@@ -16,7 +16,7 @@ public final class HealthChecks {
     private volatile Supplier<Optional<String>> notAlive = Optional::empty;
 
     /**
-     * @param reason returns why the node has not started yet; empty: it has. Called often: must be cheap and never
+     * @param reason returns why the node has not started yet; empty once it has. Called often: must be cheap and never
      *     block
      */
     public void startedUnless(Supplier<Optional<String>> reason) {
@@ -24,14 +24,15 @@ public final class HealthChecks {
     }
 
     /**
-     * @param reason returns why the node cannot serve now; empty: it can. Called often: must be cheap and never block
+     * @param reason returns why the node cannot serve now; empty if it can. Called often: must be cheap and never block
      */
     public void readyUnless(Supplier<Optional<String>> reason) {
         this.notReady = reason;
     }
 
     /**
-     * @param reason returns why the node must be restarted; empty: no need. Called often: must be cheap and never block
+     * @param reason returns why the node must be restarted; empty if no restart is needed. Called often: must be cheap
+     *     and never block
      */
     public void aliveUnless(Supplier<Optional<String>> reason) {
         this.notAlive = reason;

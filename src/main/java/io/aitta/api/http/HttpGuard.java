@@ -19,7 +19,7 @@ public interface HttpGuard {
         READ_DATA,
         /** Write and delete keys of a table. */
         WRITE_DATA,
-        /** Read data with parts of keys of all tables. Only for administrators of all tables. */
+        /** Read data that may reveal parts of keys from any table. Requires the admin role for all tables. */
         READ_AS_ADMIN,
         /** Change the cluster, or this node. */
         CHANGE
@@ -34,10 +34,10 @@ public interface HttpGuard {
     record Wanted(Need need, String action, Optional<String> table) {}
 
     /**
-     * The decision about a request.
+     * The authorization decision for a request.
      *
      * @param who the caller's name for the audit log, or {@link #NOBODY_KNOWS}
-     * @param rejection UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty: the request is allowed
+     * @param rejection UNAUTHENTICATED if a token might help, PERMISSION_DENIED if not; empty if the request is allowed
      */
     record Verdict(String who, Optional<ApiException> rejection) {
         static Verdict admitted(String who) {

@@ -48,12 +48,12 @@ import org.apache.pekko.stream.javadsl.Flow;
  * does not wait for requests in progress, so their clients would get no response.
  */
 public final class HttpServer {
-    /** The paths that are open to everybody: health checks and the dashboard's page, which has no data of its own. */
+    /** The paths that need no authentication: health checks and the dashboard page, which contains no cluster data. */
     private static final Set<String> OPEN = Set.of("/startup", "/ready", "/alive", "/");
 
     private static final String OPEN_BELOW = "/" + DashboardRoutes.PARTS + "/";
 
-    /** The requests that a web page of another site must not trigger. */
+    /** The kinds of request that are not allowed cross-site. */
     private static final Set<Need> SAME_ORIGIN_ONLY = Set.of(Need.READ_DATA, Need.WRITE_DATA, Need.CHANGE);
 
     private static final String DISPATCHER = "aitta.admin-dispatcher";
@@ -68,7 +68,7 @@ public final class HttpServer {
      * The parts of the node that handle requests.
      *
      * @param guard checks every request first
-     * @param audit gets every administrative change and every rejection
+     * @param audit receives every administrative change and every rejection
      * @param admission limits the requests for keys, together with those of the other ports
      * @param recorder counts and logs the requests for keys
      * @param defaultTimeout for API requests without a timeout
@@ -87,7 +87,7 @@ public final class HttpServer {
     /**
      * Opens the port.
      *
-     * @param tls empty: connections are not encrypted
+     * @param tls empty if connections are not encrypted
      * @return the open port, or a failure with a {@link ConfigException} that says why the port cannot be opened
      */
     public static CompletionStage<HttpServer> open(
@@ -131,8 +131,8 @@ public final class HttpServer {
                 });
     }
 
-    /** Runs the port on threads of its own, so that it responds even if all other threads are blocked. */
-    @SuppressWarnings("deprecation") // A materializer's dispatcher cannot be set in another way yet.
+    /** Runs the port on dedicated threads, so that it responds even if all other threads are blocked. */
+    @SuppressWarnings("deprecation") // There is no other way to set a materializer's dispatcher yet.
     private static Materializer materializer(ActorSystem<?> system) {
         var classic = system.classicSystem();
         return ActorMaterializer.create(
@@ -189,7 +189,7 @@ public final class HttpServer {
         return new ApiServer.Responded(response, Optional.empty(), status < 300 ? "done" : Integer.toString(status));
     }
 
-    /** The request line for the log, without the query, which may have secrets. */
+    /** The request line for the log, without the query, which may contain secrets. */
     private static String firstLine(HttpRequest request) {
         return request.method().value() + " " + withoutKey(request.getUri().path());
     }
@@ -223,8 +223,8 @@ public final class HttpServer {
     }
 
     /**
-     * Rejects requests that a web page of another site has triggered (CSRF). Browsers name the site in the header
-     * Origin, except in plain GET requests, such as for an image. Those are recognized by Sec-Fetch-Site.
+     * Rejects cross-site requests (CSRF). Browsers send the Origin header, except in plain GET requests such as image
+     * loads. Those are detected by Sec-Fetch-Site.
      */
     private static Optional<ApiException> fromAnotherSite(HttpRequest request) {
         String host = request.getHeader("host").map(header -> header.value()).orElse("");
@@ -241,7 +241,7 @@ public final class HttpServer {
                 : Optional.empty();
     }
 
-    /** The address of the open port, with the real port number even if the settings have port 0. */
+    /** The bound address, with the actual port number if port 0 was configured. */
     public InetSocketAddress address() {
         return binding.localAddress();
     }

@@ -60,7 +60,7 @@ public final class LogLevels {
         return name;
     }
 
-    /** Everything that names a class of Logback, so that a node without it never loads them. */
+    /** Isolates all references to Logback classes, so that a node can run without Logback. */
     private static final class Loggers {
         private final LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
 

@@ -13,12 +13,11 @@ import org.apache.pekko.http.javadsl.model.RemoteAddress;
 import org.apache.pekko.http.javadsl.model.headers.Host;
 
 /**
- * The rules for a node without tokens. Callers on this machine may do everything, all others may only call the health
- * checks. Requests from web pages of other sites in a browser on this machine are rejected. They are recognized by
- * their host name.
+ * The access rules for a node without tokens. Local callers may do everything, and remote callers may only use the
+ * health checks. Requests that other sites make through a local browser are detected by their host name and rejected.
  *
  * @param ownHost the host name of this node
- * @param everyone whether callers on all machines have the rights of those on this one
+ * @param everyone whether remote callers have the same rights as local ones
  */
 public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGuard {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|\\[?[0-9a-fA-F:.]*:[0-9a-fA-F:.]*]?");
@@ -48,7 +47,7 @@ public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGua
                     "without tokens, this port serves only clients on its own machine, except at /startup, /ready and"
                             + " /alive"));
         }
-        // Another site may have directed its own host name to this address (DNS rebinding).
+        // Another site may have pointed its own host name at this address (DNS rebinding).
         return request.getHeader(Host.class)
                 .map(host -> host.host().address())
                 .filter(host -> !isOurs(host))

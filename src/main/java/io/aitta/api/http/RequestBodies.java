@@ -22,7 +22,7 @@ import org.apache.pekko.stream.javadsl.Sink;
  * connection, and a client that is still sending would see a reset instead of the status.
  */
 final class RequestBodies {
-    /** The time that a body may always take, even if the request has a shorter timeout. */
+    /** The minimum time allowed for reading a body, even if the request has a shorter timeout. */
     private static final Duration MIN_TIMEOUT = Duration.ofSeconds(5);
     /** Larger bodies are not even drained. */
     private static final int MAX_DRAINED_BYTES = 8 << 20;
@@ -43,7 +43,7 @@ final class RequestBodies {
         return read(request, maxBytes, timeout, tooLarge, new CompletableFuture<>());
     }
 
-    /** The same, but stops reading and fails as soon as {@code abort} completes. */
+    /** Like the overload above, but stops reading and fails as soon as {@code abort} completes. */
     CompletionStage<ByteString> read(
             HttpRequest request,
             int maxBytes,
@@ -57,7 +57,7 @@ final class RequestBodies {
             return discard(request).thenCompose(discarded -> CompletableFuture.failedFuture(tooLarge));
         }
         Duration allowed = timeout.compareTo(MIN_TIMEOUT) > 0 ? timeout : MIN_TIMEOUT;
-        // One byte more than the limit shows that a chunked body exceeds it.
+        // Read one extra byte to detect a chunked body that exceeds the limit.
         return firstBytes(request, maxBytes + 1, allowed, abort).handle((body, failure) -> {
             Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
             if (cause instanceof ApiException aborted) {

@@ -39,7 +39,7 @@ final class RequestReader {
     }
 
     /**
-     * @param variables the values of the path's variables, in their order
+     * @param variables the values of the path's variables, in order
      * @param query the parameters, decoded
      * @param body JSON, or empty
      * @throws ApiException with the name of the invalid field
@@ -130,7 +130,7 @@ final class RequestReader {
                 JsonFormat.parser()
                         .merge(JSON.createObjectNode().set(name, value).toString(), message);
             } catch (InvalidProtocolBufferException | IllegalStateException | UnsupportedOperationException e) {
-                // The parser reports some wrong types in nested fields by the last two exceptions.
+                // The parser throws the last two exception types for some type mismatches in nested fields.
                 throw bad(name, name + ": " + shortened(String.valueOf(e.getMessage())));
             }
         });

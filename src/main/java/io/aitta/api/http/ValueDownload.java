@@ -25,7 +25,7 @@ import scala.jdk.javaapi.DurationConverters;
  */
 final class ValueDownload {
     private static final int CHUNK_BYTES = 16 << 10;
-    /** Pekko HTTP never starts the body if the connection is lost before. */
+    /** Needed because Pekko HTTP never starts streaming the body if the connection is lost first. */
     private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
     private final int length;

@@ -37,8 +37,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Handles requests with many keys, in any partitions. The whole request is checked first, so a rejected request has
- * changed nothing. After that, each key has its own outcome.
+ * Handles multi-key requests, which may span partitions. The whole request is validated up front, so a rejected request
+ * has no effect. After that, each key has its own outcome.
  */
 public record BatchService(
         PartitionAccess partitions, Routing routing, RequestValidator checks, ExpiryClock expiryClock) {
@@ -67,8 +67,8 @@ public record BatchService(
             total += entry.getKey().size() + entry.getValue().size();
         }
         checks.total(total);
-        // Only the last entry of a key is written. An earlier one could be rejected, and replace it when it is
-        // repeated.
+        // Write only the last entry for each key. Otherwise an earlier entry could be rejected, and then overwrite the
+        // later one on a retry.
         var last = new HashMap<ByteString, Integer>();
         for (int i = 0; i < request.getEntriesCount(); i++) {
             last.put(request.getEntries(i).getKey(), i);
@@ -157,9 +157,9 @@ public record BatchService(
     }
 
     /**
-     * One MultiGet in progress. All partitions are read at the same time. If a partition cannot be read, each of its
-     * keys gets an error, and the other keys are still returned. When the response is full, the remaining keys get the
-     * error RESPONSE_TOO_LARGE.
+     * One MultiGet in progress. All partitions are read concurrently. If a partition cannot be read, each of its keys
+     * gets an error, and the other keys are still returned. When the response is full, the remaining keys get the error
+     * RESPONSE_TOO_LARGE.
      */
     private final class MultiRead {
         private final int maxBytes = checks.limits().responseBytes();
@@ -193,7 +193,7 @@ public record BatchService(
                     .build());
         }
 
-        /** Nobody gets the response after this: it has been built, or the connection is closed. */
+        /** Releases the values once the response has been built or the connection has closed. */
         private void dropValues() {
             Arrays.fill(reads, KeyRead.getDefaultInstance());
         }
@@ -216,7 +216,7 @@ public record BatchService(
                 keys.add(key);
             }
 
-            /** Reads the remaining keys. This is a loop, not a recursion, because reads may complete immediately. */
+            /** Reads the remaining keys. Loops instead of recursing, because reads may complete synchronously. */
             CompletableFuture<Void> read() {
                 while (next < keys.size() && bytes.get() <= maxBytes) {
                     call.memory().requireOpen();

@@ -17,14 +17,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The writes of one request with many keys, each with its own outcome. Every partition gets all of its writes together,
- * in the order of the request. So if a key occurs twice, the later write wins, even if an outcome is unknown.
+ * The writes of a multi-key request, each with its own outcome. Every partition gets all of its writes together, in
+ * request order. So if a key occurs twice, the later write wins, even if an outcome is unknown.
  */
 public final class MultiWrite {
     private final Map<PartitionId, Share> shares = new TreeMap<>();
     private int writes;
 
-    /** @param operation the next one in the order of the request */
+    /** @param operation the next operation, in request order */
     public void add(PartitionId partition, byte[] operation) {
         shares.computeIfAbsent(partition, unused -> new Share()).add(writes++, operation);
     }
@@ -32,7 +32,7 @@ public final class MultiWrite {
     /**
      * The result of the whole request.
      *
-     * @param responses one for each write, in their order
+     * @param responses one for each write, in order
      * @param positions the log indexes of the partitions that applied or ordered a write
      */
     public record Done(List<WriteReply> responses, List<Position> positions) {}

@@ -21,15 +21,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
 /**
- * A checked request for one partition. It has what the partition needs, and it converts the partition's response to the
- * API's response. It can be sent individually or in a batch. Immutable.
+ * A validated request for one partition. It holds the payload for the partition, and converts the partition's response
+ * to an API response. It can be sent individually or in a batch. Immutable.
  *
  * @param <R> the response
  */
 public sealed interface PartitionRequest<R extends Message> {
     Target target();
 
-    /** The part of this request that the partition gets: the operation of a write, or the key of a read. */
+    /** The payload sent to the partition: the operation for a write, or the key for a read. */
     byte[] content();
 
     /** Adds what is known about this request to its context. */
@@ -88,7 +88,7 @@ public sealed interface PartitionRequest<R extends Message> {
         }
 
         /**
-         * @param position the position of the key in the read, from 0
+         * @param position the position of the key in the read (zero-based)
          * @throws ApiException if the read was rejected
          */
         public R response(GetReply response, int position) {

@@ -13,8 +13,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The consistency of a read, by the request and the defaults of its table. It gives the level at which each partition
- * is read. Immutable.
+ * Resolves the read level for each partition from the request and the table's defaults. Immutable.
  *
  * <p>With SESSION, a replica must have applied the highest log index that the client has seen of the partition. If the
  * client has seen none, any replica may serve the read. Indexes of a dropped table with the same name do not count. If
@@ -34,8 +33,8 @@ public final class ReadFreshness {
     }
 
     /**
-     * @param maxStalenessMillis unsigned; 0: no limit
-     * @throws ApiException if the consistency is unknown, or does not allow a limit of staleness
+     * @param maxStalenessMillis unsigned; 0 for no limit
+     * @throws ApiException if the consistency is unknown, or does not allow a staleness bound
      */
     public static ReadFreshness of(
             ReadConsistency consistency, long maxStalenessMillis, RequestHeader header, TableRoutes table) {
@@ -69,7 +68,7 @@ public final class ReadFreshness {
         if (maxStalenessMillis == 0) {
             return EVENTUAL;
         }
-        // Unsigned: a negative limit is longer than the cluster has existed.
+        // The limit is unsigned, so a negative value is effectively unbounded.
         return new ReadFreshness(
                 new ReadLevel.Eventual(maxStalenessMillis < 0 ? Long.MAX_VALUE : maxStalenessMillis), Map.of());
     }

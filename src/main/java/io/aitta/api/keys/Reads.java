@@ -21,7 +21,7 @@ import io.aitta.proto.v1.TimeToLiveResponse;
 import java.util.Optional;
 import java.util.function.BiFunction;
 
-/** Reads of one key. Each method throws {@link ApiException} if the request is invalid. */
+/** Single-key reads. Each method throws {@link ApiException} if the request is invalid. */
 public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiryClock) {
     public PartitionRequest.Read<GetResponse> get(GetRequest request) {
         return read(

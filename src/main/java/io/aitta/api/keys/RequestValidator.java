@@ -16,12 +16,12 @@ import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.Session;
 import java.util.Locale;
 
-/** Checks requests to the Kv service. Each method throws {@link ApiException}, which names the field. */
+/** Validates requests to the Kv service. Each method throws an {@link ApiException} that names the invalid field. */
 public record RequestValidator(LimitSettings limits) {
     private static final int CLIENT_ID_BYTES = 16;
     /**
-     * The largest operation that certainly fits into a log entry, which is one row of the binlog. It equals the maximum
-     * of {@code aitta.replication.batch-bytes}.
+     * The largest operation that is guaranteed to fit into a log entry, which is one row of the binlog. It equals the
+     * maximum of {@code aitta.replication.batch-bytes}.
      */
     static final int MAX_OPERATION_BYTES = SizeLimits.OPERATION;
 
@@ -37,7 +37,7 @@ public record RequestValidator(LimitSettings limits) {
                 "a key of %,d bytes is more than aitta.limits.key-bytes = %,d");
     }
 
-    /** The longest value that the table accepts, in bytes, by its own limit and the node's. */
+    /** The maximum value size in bytes, considering both the table's limit and the node's. */
     private int maxValueBytes(TableRoutes table) {
         return table.maxValueBytes(limits.valueBytes());
     }
@@ -88,7 +88,7 @@ public record RequestValidator(LimitSettings limits) {
         }
     }
 
-    /** @param parts compares and operations together */
+    /** @param parts the total number of compares and operations */
     void transactionSize(long parts) {
         if (parts == 0) {
             throw ApiException.of(
@@ -120,7 +120,9 @@ public record RequestValidator(LimitSettings limits) {
         return operation;
     }
 
-    /** A write with a session is never FAST: a partition may reject the session, and the client would not learn it. */
+    /**
+     * A write with a session is never FAST: a partition may reject the session, and the client would never find out.
+     */
     public Acknowledgement acknowledgement(RequestHeader header) {
         return switch (header.getAcknowledgement()) {
             case ACKNOWLEDGEMENT_UNSPECIFIED, ACKNOWLEDGEMENT_QUORUM -> Acknowledgement.QUORUM;
@@ -182,7 +184,7 @@ public record RequestValidator(LimitSettings limits) {
     /**
      * Converts the session of a request to the session of one of its operations.
      *
-     * @param item the operation's place in its request, from 0
+     * @param item the operation's place in its request (zero-based)
      * @return null if the request has no session
      */
     public static SessionStamp stamp(RequestHeader header, int item) {
@@ -205,7 +207,7 @@ public record RequestValidator(LimitSettings limits) {
     }
 
     /**
-     * @param field empty: the request as a whole
+     * @param field empty for the request as a whole
      * @param message has placeholders for {@code actual} and {@code limit}
      */
     private static void atMost(int limit, long actual, ErrorReason reason, String field, String message) {

@@ -25,7 +25,10 @@ public record Transactions(Routing routing, RequestValidator checks) {
     /** The maximum number of keys in an error, which must fit an HTTP header. */
     private static final int MAX_KEYS_NAMED = 8;
 
-    /** The outcome of a FAST transaction without compares. With compares, it is not known yet whether they held. */
+    /**
+     * The outcome reported for a FAST transaction without compares. With compares, the result is unknown at
+     * acknowledgement.
+     */
     private static final Outcome SUCCEEDED = Outcome.newBuilder()
             .setTransaction(TransactionResponse.newBuilder().setSucceeded(true))
             .build();
@@ -106,7 +109,9 @@ public record Transactions(Routing routing, RequestValidator checks) {
         return first;
     }
 
-    /** Rejects keys of different partitions. Names the first key, and those that are not in its partition. */
+    /**
+     * Returns the error for keys that span partitions. It lists the first key and those outside that key's partition.
+     */
     private static ApiException notTogether(List<ByteString> keys, TableRoutes table) {
         PartitionId first = table.idOf(keys.get(0));
         var apart = new LinkedHashSet<>(keys.subList(0, 1));

@@ -32,13 +32,15 @@ import io.aitta.proto.v1.SetResponse;
 import java.util.function.BiFunction;
 
 /**
- * Checks the writes of one key, which {@code kv.KeyWrites} then runs on the primary. Each method throws
+ * Validates single-key writes, which {@code kv.KeyWrites} then runs on the primary. Each method throws
  * {@link ApiException} if the request is invalid.
  */
 public record Writes(Routing routing, RequestValidator checks) {
     private static final Outcome UNKNOWN = Outcome.getDefaultInstance();
 
-    /** The outcome of a FAST write without a condition. With one, it is not known yet whether it held. */
+    /**
+     * The outcome reported for an unconditional FAST write. With a condition, the result is unknown at acknowledgement.
+     */
     private static final Outcome SET = Outcome.newBuilder()
             .setSet(SetResponse.newBuilder().setApplied(true))
             .build();

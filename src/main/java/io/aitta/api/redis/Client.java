@@ -19,7 +19,7 @@ import java.util.Map;
  */
 final class Client {
     static final String DEFAULT_TABLE = "default";
-    /** The objects of a queued command, and of its part in the transaction. */
+    /** The heap overhead of a queued command, including its share of the transaction. */
     private static final int QUEUED_OVERHEAD_BYTES = 512;
 
     private static final int WATCHED_OVERHEAD_BYTES = 160;
@@ -39,7 +39,7 @@ final class Client {
     int protocol = 2;
 
     String table = DEFAULT_TABLE;
-    /** Null: not known yet. */
+    /** Null until the client is authenticated. */
     Principal caller;
     /** The consistency of the client's reads. */
     ReadLevel readLevel = ReadLevel.STRONG;
@@ -50,7 +50,7 @@ final class Client {
     /** Accounts for the reply data that the running {@link Plan.Alone} collects. Any thread may add to it. */
     Reservation collected = Reservation.NONE;
 
-    /** Null: there is no transaction. */
+    /** Null if there is no transaction. */
     private List<Request> queued;
 
     private int queuedBytes;
@@ -115,7 +115,7 @@ final class Client {
         return queued.stream().anyMatch(request -> request.command.keys() == Keys.NONE);
     }
 
-    /** Ends the transaction and forgets watched keys. */
+    /** Ends the transaction and unwatches all keys. */
     List<Request> endTransaction() {
         var commands = queued;
         queued = null;
@@ -123,7 +123,7 @@ final class Client {
         return commands;
     }
 
-    /** Watches a key, and remembers its version. If the key is watched already, the first version stays. */
+    /** Watches a key at the given version. A key that is already watched keeps its original version. */
     void watch(Watched key, long version) {
         if (watched.putIfAbsent(key, version) == null) {
             watchedBytes += key.key().size() + WATCHED_OVERHEAD_BYTES;
@@ -139,7 +139,7 @@ final class Client {
         watched.clear();
     }
 
-    /** Undoes the client's settings, authentication and transaction, as RESET demands. */
+    /** Clears the client's settings, authentication and transaction, as RESET requires. */
     void reset() {
         name = "";
         protocol = 2;

@@ -14,8 +14,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A table as a Redis Cluster: its nodes and their slots. Each partition holds a range of slots. Their master is its
- * primary, or another replica while the primary is unreachable.
+ * Presents a table as a Redis Cluster of nodes and slots. Each partition owns a slot range, whose master is the
+ * partition's primary, or another replica while the primary is unreachable.
  */
 final class ClusterView {
     /**
@@ -29,7 +29,7 @@ final class ClusterView {
         }
     }
 
-    /** A range of slots, both ends included, and the node that serves them. */
+    /** An inclusive slot range and the node that serves it. */
     record Range(int first, int last, Member master) {}
 
     private final RoutingTable routing;
@@ -58,7 +58,7 @@ final class ClusterView {
         });
     }
 
-    /** Adds a range. If it continues the last one and has the same master, both become one range. */
+    /** Adds a range, merging it with the previous one if they are adjacent and have the same master. */
     private void add(Range range) {
         int size = ranges.size();
         if (size > 0

@@ -4,8 +4,8 @@ import io.aitta.kv.redis.Keys;
 import java.util.List;
 
 /**
- * A Redis command. {@link CommandTable} lists them all. Dispatch, permissions, the reply to COMMAND and the test of
- * docs/REDIS.md use these properties.
+ * A Redis command. {@link CommandTable} lists them all. Command dispatch, permissions, the reply to COMMAND and the
+ * test of docs/REDIS.md use these properties.
  *
  * @param name in lower case
  * @param arity the number of arguments, including the command's name; -N: at least N
@@ -24,7 +24,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         WRITE
     }
 
-    /** Reads the arguments. Throws {@link RedisException} if they are wrong; then no key has changed. */
+    /** Parses the arguments. Throws {@link RedisException} if they are invalid, in which case no key has changed. */
     @FunctionalInterface
     interface Handler {
         Plan plan(Request request);
@@ -42,7 +42,7 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
         };
     }
 
-    /** Returns whether the command must come before a transaction. Within one, it makes the transaction fail. */
+    /** Returns whether the command is allowed only outside a transaction. Inside one, it fails the transaction. */
     boolean beginsTransaction() {
         return name.equals("multi") || name.equals("watch");
     }

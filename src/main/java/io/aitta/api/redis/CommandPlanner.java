@@ -19,11 +19,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Plans any {@link DataCommand}: divides it among the partitions of its keys, asks for the further parts of a large
- * reply, and merges the replies. It goes by the command's registration alone. Used for one request.
+ * Plans a {@link DataCommand} from its registration alone: splits it by partition, fetches the remaining parts of a
+ * large reply, and merges the replies. Each instance serves one request.
  */
 final class CommandPlanner {
-    /** The maximum number of keys in a step. The changes of more keys could be too many for one log entry. */
+    /** The maximum number of keys in a step, so that its changes fit into one log entry. */
     private static final int MAX_KEYS_TOGETHER = 16_384;
 
     private final Request request;
@@ -51,7 +51,7 @@ final class CommandPlanner {
         return new CommandPlanner(request, command, request.from(1)).plan(Reply::value);
     }
 
-    /** @param toReply gets the merged reply, unless that is an error */
+    /** @param toReply receives the merged reply, unless that is an error */
     Plan plan(Function<RedisReply, Reply> toReply) {
         return collect(steps(), toReply);
     }
@@ -72,7 +72,7 @@ final class CommandPlanner {
         for (var element : part.getElementsList()) {
             replyBytes += element.getText().size();
         }
-        // A single value is never too large, as with GET.
+        // As with GET, a single value is exempt from the reply size limit.
         if (replyItems > 1) {
             request.requireReplyFits(
                     replyBytes, command.split() == DataCommand.Split.NEVER ? Request.FEWER_FIELDS : Request.FEWER_KEYS);
@@ -80,10 +80,10 @@ final class CommandPlanner {
     }
 
     /**
-     * The step that reads one part of the reply, of a command with one key.
+     * Returns the step that reads one part of a single-key command's reply.
      *
      * @param cursor the {@code next} of the previous part; null for the first one
-     * @param maxItems 0: as many as fit
+     * @param maxItems 0 for as many as fit
      */
     Step part(ByteString cursor, int maxItems) {
         var part = whole.toBuilder().setMaxItems(maxItems);

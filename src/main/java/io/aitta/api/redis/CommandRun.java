@@ -2,12 +2,14 @@ package io.aitta.api.redis;
 
 import io.aitta.api.RequestContext;
 
-/** A command of one connection, from when it is read until its reply is written. Used by the connection's thread. */
+/**
+ * A command of one connection, from when it is read until its reply is written. Confined to the connection's thread.
+ */
 final class CommandRun {
     final RequestContext context;
     /** The version of the protocol in which the reply is written. */
     final int protocol;
-    /** The approximate heap that the command and its outcomes take. */
+    /** The approximate heap size of the command and its outcomes. */
     long heldBytes;
     /** The steps that are in progress; null if the command has none, or they are done. */
     Plan.Keyed plan;

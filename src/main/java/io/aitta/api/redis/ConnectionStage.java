@@ -32,7 +32,7 @@ import org.apache.pekko.util.ByteString;
 
 /**
  * Handles one connection: reads commands, runs them, and writes the replies in the order of the commands. Commands for
- * different partitions run at the same time, those for one partition in their order ({@link PartitionQueue}).
+ * different partitions run concurrently, those for one partition in order ({@link PartitionQueue}).
  *
  * <p>Commands start while the {@link PipelineWindow} is open and the node has capacity for more requests. Otherwise the
  * stage stops reading, unless the client has stopped reading too: many clients send a whole pipeline before they read a
@@ -45,14 +45,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
     private static final String OUTPUT_BLOCKED = "output-blocked";
     /** Replies are written in messages of at most this size. */
     private static final int MESSAGE_BYTES = 64 << 10;
-    /** The messages that the TLS and TCP stages hold while the client does not read. */
+    /** The number of messages that the TLS and TCP stages buffer while the client is not reading. */
     private static final int MESSAGES_IN_TRANSIT = 4;
-    /** A client that takes no reply for this time is assumed to be sending the rest of its pipeline. */
+    /** A client that reads no reply for this long is assumed to be sending the rest of its pipeline. */
     private static final Duration READ_AHEAD_DELAY = Duration.ofMillis(100);
-    /** The objects that accompany an argument of a running command. */
+    /** The heap overhead per argument of a running command. */
     private static final int ARGUMENT_OVERHEAD_BYTES = 192;
 
-    /** The objects that accompany an element of a reply. */
+    /** The heap overhead per reply element. */
     private static final int ELEMENT_OVERHEAD_BYTES = 112;
 
     private static final int CHUNK_OVERHEAD_BYTES = 32;
@@ -60,7 +60,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
     private static final Duration PAUSE = Duration.ofMillis(2);
 
     /**
-     * The maximum number of commands that start in one pass. Large replies are then noticed before more commands start.
+     * The maximum number of commands started in one pass, so that large replies are noticed before more commands start.
      */
     private static final int COMMANDS_AT_ONCE = 128;
 
@@ -75,7 +75,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
     private final Client client;
     private final Account account;
 
-    /** @param account of this connection; the stage closes it */
+    /** @param account the connection's account; the stage closes it */
     ConnectionStage(Dispatch dispatch, Services services, Client client, Account account) {
         this.account = account;
         this.dispatch = dispatch;
@@ -101,7 +101,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         private final PipelineWindow window = new PipelineWindow(admission.memory(), services.limits());
         private final Reservation memory = account.reserve();
         /**
-         * Input that {@link #reader} has not got yet. It is not joined, since a growing array takes thrice its size.
+         * Input not yet passed to {@link #reader}. Kept in chunks, because growing an array needs three times its size.
          */
         private final ArrayDeque<byte[]> chunks = new ArrayDeque<>();
 
@@ -113,10 +113,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         private final Map<PartitionId, PartitionQueue> queues = new HashMap<>();
         /** Partitions with steps that can start. */
         private final Set<PartitionId> ready = new LinkedHashSet<>();
-        /** Commands whose replies are not written, in their order. */
+        /** Commands whose replies have not been written yet, in order. */
         private final ArrayDeque<CommandRun> runs = new ArrayDeque<>();
 
-        /** Runs a task on the connection's thread, and then continues with the commands that it has unblocked. */
+        /** Runs a task on the connection's thread, and then resumes the commands that it has unblocked. */
         private final AsyncCallback<Runnable> later = createAsyncCallback(work -> {
             work.run();
             proceed();
@@ -130,7 +130,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         /** Whether {@link #next} waits until the replies to all commands before it are written. */
         private boolean isWaiting;
 
-        /** The bytes of {@link #runs}. */
+        /** The heap size of {@link #runs}. */
         private long heldBytes;
         /** Whether a command is running that must not overlap with others. */
         private boolean isAlone;
@@ -176,7 +176,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 leave(run);
                 run.plan = null;
             });
-            // They keep this object reachable, so release everything that is no longer charged.
+            // In-flight commands keep this object reachable, so release everything that is no longer charged.
             runs.clear();
             queues.clear();
             chunks.clear();
@@ -199,7 +199,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         }
 
         private void evicted(ApiException error) {
-            // Otherwise the client would take the error for the reply to a command that may have run.
+            // Send the error only if no reply is pending, or the client would mistake it for the reply to a command
+            // that may have run.
             if (runs.isEmpty() && writer.size() == 0 && isAvailable(out)) {
                 push(out, ByteString.fromString("-OOM " + error.message() + "\r\n"));
                 completeStage();
@@ -221,7 +222,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             failStage(new StreamTcpException("the connection was closed"));
         }
 
-        /** Reads commands, starts their steps and writes replies, as far as this is possible now. */
+        /** Reads commands, starts their steps and writes replies until no more progress is possible. */
         private void proceed() {
             boolean mayResumeSteps;
             do {
@@ -231,7 +232,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 writeReplies();
                 mayResumeSteps = !ready.isEmpty() && runs.size() < unwritten;
                 if (!charge()) {
-                    // Frees the replies now. If there are none, evicted() sends an error.
+                    // Reset now to free the pending replies. If there are none, evicted() sends an error instead.
                     if (!runs.isEmpty()) {
                         reset();
                     }
@@ -252,7 +253,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        /** Brings the charge up to date. Returns false if the connection was evicted. */
+        /** Updates the memory reservation. Returns false if the connection was evicted. */
         private boolean charge() {
             long input = chunksBytes + reader.heldBytes() + (next == null ? 0 : next.byteCount);
             long inTransit = isAvailable(out) ? 0 : (long) MESSAGES_IN_TRANSIT * largestMessageBytes;
@@ -314,9 +315,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private boolean mayBegin(Request request) {
             boolean alone = dispatch.isAlone(request);
-            // The replies of these commands can be large, and the window has no estimate for them. So each one is
-            // written
-            // before the next one is made.
+            // Exclusive commands can have large replies that the window cannot estimate, so each reply is written
+            // before the next is built.
             isWaiting = alone && !runs.isEmpty();
             if (isWaiting) {
                 return false;
@@ -417,7 +417,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
             if (!paused.isEmpty()) {
                 ready.addAll(paused);
-                // These commands now wait for their client, which must not keep other clients from being admitted.
+                // These commands are now blocked on their client. Release their permits, so that other clients can be
+                // admitted.
                 runs.forEach(this::leave);
             }
         }
@@ -440,14 +441,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                     ? CompletableFuture.<Void>completedFuture(null)
                     : services.runner().run(wanted, client.readLevel, services.deadline());
             if (running.isDone()) {
-                // This node has served a read immediately.
+                // A local read completed synchronously.
                 take(partition, group);
             } else {
                 running.thenRun(() -> later.invoke(() -> take(partition, group)));
             }
         }
 
-        /** Returns false if the step is a read for a command whose reply is too large already. */
+        /** Returns false if the step is a read for a command whose reply is already too large. */
         private boolean mayRun(Step step) {
             int limit = services.limits().responseBytes();
             if (step.isRead() && step.run.outcomeBytes > limit) {

@@ -7,22 +7,22 @@ import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The positions of scans. A Redis cursor has 64 bits, too few for a key, so this node remembers the last key of each
- * scan. The cursor itself holds the number of the partition. If the node does not know a cursor, because it has
- * forgotten it or another node created it, the scan starts this partition again. It may then return keys twice, which
- * Redis allows. After 15 such restarts the cursor is rejected. Only the newest 10,000 positions are kept. Thread-safe.
+ * Maps Redis cursors to scan positions. A cursor has only 64 bits, too few for a key, so it encodes the partition
+ * number and this node stores the last key. If a cursor is unknown, because it was evicted or came from another node,
+ * the scan restarts that partition. It may then return duplicates, which Redis allows. After 15 restarts the cursor is
+ * rejected. Only the newest 10,000 positions are kept. Thread-safe.
  */
 final class Cursors {
     private static final int MAX = 10_000;
     private static final int PARTITION_BITS = 13;
     private static final int RESTART_BITS = 4;
     private static final int MAX_RESTARTS = (1 << RESTART_BITS) - 1;
-    /** The numbers that fit into the other bits of a positive 64-bit number. */
+    /** The number of cursor ids that fit into the remaining bits of a positive long. */
     private static final long NUMBERS = 1L << 63 - PARTITION_BITS - RESTART_BITS;
 
     /**
-     * @param after null: from the beginning
-     * @param restarts how often the scan has started a partition again
+     * @param after null to start from the beginning
+     * @param restarts how many times the scan has restarted a partition
      */
     record Position(int partition, ByteString after, int restarts) {
         static final Position START = new Position(0, null, 0);
@@ -57,7 +57,7 @@ final class Cursors {
      * Remembers a position, and returns its cursor.
      *
      * @param scope the table or hash that is scanned
-     * @return above 0, because 0 means the beginning and the end
+     * @return a positive cursor, because 0 marks the start and end of a scan
      */
     synchronized long keep(Object scope, Position position) {
         long number = 0;

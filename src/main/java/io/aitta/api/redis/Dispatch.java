@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  */
 final class Dispatch {
     private static final Logger LOG = LoggerFactory.getLogger(Dispatch.class);
-    /** Stands for every command that does not exist. */
+    /** The placeholder for unknown commands. */
     private static final Command UNKNOWN = new Command("unknown", -1, Right.OPEN, Keys.NONE, false, Dispatch::unknown);
 
     private static final int ARGUMENTS_SHOWN = 128;
@@ -96,8 +96,8 @@ final class Dispatch {
     }
 
     /**
-     * Returns whether a command must not overlap with others. EXEC must not if a SELECT or AUTH is queued, because it
-     * decides whether these count for later commands.
+     * Returns whether a command must run exclusively. This includes EXEC if a SELECT or AUTH is queued, because its
+     * result decides whether they apply to later commands.
      */
     boolean isAlone(Request request) {
         return request.client.isInTransaction()
@@ -149,7 +149,7 @@ final class Dispatch {
         return plan;
     }
 
-    /** Tells a client in cluster mode where the primary is, if all keys are in one partition. */
+    /** Redirects a cluster-mode client to the primary, if all keys are in one partition. */
     private void redirect(Request request, Plan.Keyed plan) {
         boolean mayBeAnyReplica = request.client.readLevel != ReadLevel.STRONG && request.command.right() == Right.READ;
         var partitions = plan.steps().stream()

@@ -21,7 +21,7 @@ final class Errors {
         return new RedisException(error.reason(), RedisException.text(error.reason(), error.message()), error);
     }
 
-    /** The error as the node's metrics and logs need it. */
+    /** Converts an error reply for the node's metrics and logs. */
     static ApiException toApiException(RedisException reply) {
         return reply.getCause() instanceof ApiException error
                 ? error

@@ -11,7 +11,9 @@ import java.util.List;
  * literal.
  */
 final class Glob {
-    /** The maximum length. Matching a long pattern takes long, and would block threads that other requests need. */
+    /**
+     * The maximum pattern length. Long patterns are slow to match, and would block threads that other requests need.
+     */
     static final int MAX_BYTES = 4096;
 
     static final Glob ALL = new Glob(new byte[] {'*'});
@@ -74,7 +76,7 @@ final class Glob {
         if (not) {
             bytes.flip(0, 256);
         }
-        // A set without a closing bracket ends with the pattern.
+        // An unclosed set extends to the end of the pattern.
         return Math.min(at + 1, pattern.length);
     }
 
@@ -94,9 +96,7 @@ final class Glob {
         return prefix.toByteArray();
     }
 
-    /**
-     * Returns whether a text matches. For any pattern, the time is at most proportional to the product of both lengths.
-     */
+    /** Returns whether the text matches, in O(pattern length * text length) time at worst. */
     boolean matches(byte[] text) {
         int p = 0;
         int t = 0;

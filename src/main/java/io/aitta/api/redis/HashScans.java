@@ -85,7 +85,7 @@ final class HashScans {
         return fields.subList(0, (int) Math.min(count, fields.size()));
     }
 
-    /** The same field may come several times, so the reply can be larger than the hash. */
+    /** Fields may repeat, so the reply can be larger than the hash. */
     private static List<Field> repeated(Request request, List<Field> fields, long count) {
         var chosen = new ArrayList<Field>();
         long bytes = 0;

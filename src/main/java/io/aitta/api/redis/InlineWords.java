@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Splits a line that a person typed into words. Words in double quotes may hold escapes ({@code \n}, {@code \x0a}),
- * those in single quotes only {@code \'}.
+ * Splits an inline command into arguments. Double quotes allow escapes such as {@code \n} and {@code \x0a}; single
+ * quotes allow only {@code \'}.
  */
 final class InlineWords {
     private final byte[] bytes;

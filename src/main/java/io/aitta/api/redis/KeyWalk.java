@@ -48,7 +48,10 @@ final class KeyWalk {
         return position;
     }
 
-    /** Returns the next keys, without values. The list may be empty before the end. Do not call this after the end. */
+    /**
+     * Returns the next page of keys, without values. A page may be empty even if more follow. Must not be called after
+     * the last page.
+     */
     CompletionStage<List<Row>> next(int rows) {
         var partitions = request.services.node().partitions();
         var id = routes.id(position.partition());

@@ -5,27 +5,26 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The steps of one connection in one partition, in the order of their commands. They are sent in groups, one group at a
- * time. A group has either reads or writes. A client that writes and then reads without waiting therefore reads what it
- * wrote. If a command has more steps after its first ones, they go before the steps of later commands. Used by the
- * connection's thread.
+ * Queues one connection's steps for one partition, in command order. Steps are sent one group at a time, and a group
+ * contains only reads or only writes, so a pipelining client reads its own writes. A command's follow-up steps run
+ * before the steps of later commands. Confined to the connection's thread.
  */
 final class PartitionQueue {
     private static final int MAX_WRITES = 512;
     /**
-     * With this number of reads, a group takes no further commands. It is lower than the number of writes, because the
-     * values of all reads in a group are in memory together.
+     * A group with this many reads accepts no more commands. The limit is lower than for writes, because all values
+     * read by a group are in memory at once.
      */
     private static final int MAX_READS = 32;
 
-    /** Further steps of commands whose first steps are done. */
+    /** Follow-up steps of commands whose first steps have completed. */
     private final ArrayDeque<Step> continued = new ArrayDeque<>();
     /** First steps of commands, which come after {@link #continued}. */
     private final ArrayDeque<Step> waiting = new ArrayDeque<>();
 
     private boolean isBusy;
 
-    /** @param isContinued whether the command has done other steps before */
+    /** @param isContinued whether this is a follow-up step */
     void add(Step step, boolean isContinued) {
         (isContinued ? continued : waiting).add(step);
     }
@@ -52,7 +51,7 @@ final class PartitionQueue {
         }
     }
 
-    /** The keys of one command are read at one point in time, unless they are more than {@link #MAX_READS}. */
+    /** The keys of one command are read at one point in time, unless there are more than {@link #MAX_READS}. */
     private static boolean hasCapacity(List<Step> group, Step next) {
         if (!next.isRead()) {
             return group.size() < MAX_WRITES;
@@ -60,7 +59,7 @@ final class PartitionQueue {
         if (group.size() < MAX_READS) {
             return true;
         }
-        // The last command may continue, but not with more than this number of its own reads.
+        // The last command may overfill the group, up to MAX_READS reads of its own.
         return group.get(group.size() - 1).run == next.run && group.get(group.size() - MAX_READS).run != next.run;
     }
 

@@ -23,7 +23,7 @@ final class Permissions {
         return protection.isOpen();
     }
 
-    /** Lets a new client in if there are no tokens. Otherwise it has to authenticate first. */
+    /** Authenticates a new client implicitly if no tokens are configured. */
     void greet(Client client) {
         client.caller = isOpen() ? protection.access().caller(null) : null;
     }
@@ -75,7 +75,7 @@ final class Permissions {
                         who, client.address, "redis " + action, denied.reason().name(), denied.getMessage());
     }
 
-    /** @throws RedisException if the quota of the client's table is used up */
+    /** @throws RedisException if the quota of the client's table is exhausted */
     void takeQuota(Request request) {
         if (request.command.keys() == Keys.NONE || protection.quotas().isEmpty()) {
             return;

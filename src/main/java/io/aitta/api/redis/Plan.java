@@ -8,13 +8,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** The result of reading a command's arguments: its {@link Reply}, or the work that leads to the reply. */
+/** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
 sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
     /**
-     * Reads and writes of keys. Steps in different partitions run at the same time, those in one partition in their
-     * order.
+     * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
      *
-     * @param then makes the reply, or a plan for further work, from the replies of the steps, none of them an error
+     * @param then builds the reply, or a plan for further work, from the replies of the steps, none of them an error
      */
     record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
         /** The plan that follows when all steps are done. Throws the first error of a step. */
@@ -34,7 +33,7 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
     }
 
     /**
-     * Work that must not overlap with other commands. Earlier ones complete before it begins, and later ones wait for
+     * Work that must not overlap with other commands. Earlier ones complete before it starts, and later ones wait for
      * it.
      */
     record Alone(Supplier<CompletionStage<Reply>> work) implements Plan {}

@@ -1,6 +1,6 @@
 package io.aitta.api.redis;
 
-/** A client sent something that is not the Redis protocol. Its connection is closed. */
+/** A client violated the Redis protocol. Its connection is closed. */
 final class ProtocolException extends Exception {
     private static final long serialVersionUID = 1L;
 

@@ -50,7 +50,7 @@ public final class RedisServer {
     private static final int KEEP_ALIVE_SECONDS = 300;
 
     private static final int KEEP_ALIVE_PROBES = 3;
-    /** The actors, stages and first buffers of an idle connection. */
+    /** The heap overhead of an idle connection: actors, stream stages and initial buffers. */
     private static final int CONNECTION_BYTES = 12 << 10;
 
     private static final ByteString FULL = ByteString.fromString("-ERR max number of clients reached\r\n");
@@ -68,7 +68,7 @@ public final class RedisServer {
     /**
      * The parts of the node that the port needs, and its time limits.
      *
-     * @param admission limits the requests in flight of all ports together, and has the limits of single requests
+     * @param admission limits the requests in flight across all ports, and provides the per-request limits
      * @param deadline the maximum duration of one command
      * @param authenticationTimeout the time after which a connection is closed if its client must authenticate but has
      *     not
@@ -150,7 +150,7 @@ public final class RedisServer {
                 .join(Flow.of(ByteString.class)
                         .via(connections.flow())
                         .via(new ConnectionStage(dispatch, services, client, account)))
-                // By default the TLS stage would buffer 16 messages in each direction, where nobody counts them.
+                // By default the TLS stage would buffer 16 messages in each direction, outside the memory budget.
                 .withAttributes(Attributes.inputBuffer(1, 1))
                 .run(materializer);
     }
@@ -171,7 +171,7 @@ public final class RedisServer {
                     socket.setOption(ExtendedSocketOptions.TCP_KEEPCOUNT, KEEP_ALIVE_PROBES);
                 }
             } catch (IOException gone) {
-                // The connection is closed already.
+                // The connection is already closed.
             }
         }
     }
@@ -180,7 +180,7 @@ public final class RedisServer {
         return HostPort.of(address.getAddress().getHostAddress(), address.getPort());
     }
 
-    /** The address of the open port, with the real port number even if the settings have port 0. */
+    /** The bound address, with the actual port number if port 0 was configured. */
     public InetSocketAddress address() {
         return binding.localAddress();
     }

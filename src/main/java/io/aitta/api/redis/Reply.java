@@ -16,7 +16,7 @@ non-sealed interface Reply extends Plan {
 
     void write(ReplyWriter to);
 
-    /** For a reply that is far larger than its command: it takes no memory until it is written. */
+    /** Defers building a reply until it is written. Use this for replies that are far larger than their commands. */
     static Reply lazy(Supplier<Reply> reply) {
         return to -> reply.get().write(to);
     }
@@ -30,7 +30,7 @@ non-sealed interface Reply extends Plan {
         return to -> to.status(text);
     }
 
-    /** @param text begins with the error's code, such as ERR */
+    /** @param text starts with the error's code, such as ERR */
     static Reply error(String text) {
         return to -> to.error(text);
     }
@@ -47,7 +47,7 @@ non-sealed interface Reply extends Plan {
         return to -> to.bulk(text);
     }
 
-    /** Converts numbers, and lists and maps with their elements. Other objects become texts. A map keeps its order. */
+    /** Converts numbers, lists and maps recursively, preserving map order. Other objects become strings. */
     static Reply of(Object value) {
         if (value instanceof Reply reply) {
             return reply;

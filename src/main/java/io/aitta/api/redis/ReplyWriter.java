@@ -6,28 +6,27 @@ import io.aitta.proto.record.v1.RedisReply;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** Writes replies in version 2 or 3 of the protocol (RESP). Types that only version 3 has are replaced in version 2. */
+/**
+ * Encodes replies in RESP2 or RESP3. In RESP2, types that exist only in RESP3 are mapped to their closest equivalents.
+ */
 final class ReplyWriter {
     private static final byte[] NULL = ascii("_\r\n");
     private static final byte[] NULL_BULK = ascii("$-1\r\n");
     private static final byte[] NULL_ARRAY = ascii("*-1\r\n");
 
     private static final int FIRST_BUFFER_BYTES = 256;
-    /** A larger buffer is released when it is empty: most connections are idle most of the time. */
+    /** A larger buffer is released when it is empty, because most connections are idle most of the time. */
     private static final int LARGEST_KEPT_BYTES = 16 << 10;
 
     private final Reservation memory;
     private byte[] buffer = new byte[FIRST_BUFFER_BYTES];
-    /** The bytes from here up to {@link #end} have not been taken. */
+    /** The start of the unconsumed bytes, which extend to {@link #end}. */
     private int start;
 
     private int end;
     private int protocol = 2;
 
-    /**
-     * @param memory takes the charge for the buffer. Once its account is closed, writing may throw an
-     *     {@code ApiException}
-     */
+    /** @param memory accounts for the buffer. Once its account is closed, writing may throw an {@code ApiException} */
     ReplyWriter(Reservation memory) {
         this.memory = memory;
     }
@@ -79,7 +78,7 @@ final class ReplyWriter {
         line('+', text);
     }
 
-    /** @param text begins with the error's code, such as ERR; line breaks are replaced by spaces */
+    /** @param text starts with the error's code, such as ERR; line breaks are replaced by spaces */
     void error(String text) {
         line('-', text.replace('\r', ' ').replace('\n', ' '));
     }
@@ -123,12 +122,12 @@ final class ReplyWriter {
         raw(protocol < 3 ? NULL_ARRAY : NULL);
     }
 
-    /** Begins an array. Write its elements next. */
+    /** Starts an array. Write its elements next. */
     void array(int elements) {
         count('*', elements);
     }
 
-    /** Begins a map. Write its keys and values next. */
+    /** Starts a map. Write its keys and values next. */
     void map(int pairs) {
         if (protocol < 3) {
             count('*', 2L * pairs);
@@ -137,7 +136,7 @@ final class ReplyWriter {
         }
     }
 
-    /** Begins a list of pairs in a fixed order. Write each with {@link #pair} next. */
+    /** Starts a list of pairs in a fixed order. Write each with {@link #pair} next. */
     void pairs(int pairs) {
         count('*', protocol < 3 ? 2L * pairs : pairs);
     }

@@ -13,9 +13,9 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Locale;
 
-/** A command as a connection has received it. Methods throw {@link RedisException}. */
+/** A command as received from a client. Methods throw {@link RedisException}. */
 final class Request extends Arguments {
-    /** The advice in the error for a reply that is too large. */
+    /** The hint included in the error for an oversized reply. */
     static final String FEWER_KEYS = "ask for fewer keys";
 
     static final String FEWER_FIELDS = "use HSCAN, or ask for fewer fields";
@@ -30,7 +30,7 @@ final class Request extends Arguments {
     final int byteCount;
 
     private final List<byte[]> arguments;
-    /** Null: not looked up yet. */
+    /** Looked up lazily. */
     private TableRoutes table;
 
     Request(Command command, Client client, Services services, List<byte[]> arguments) {
@@ -80,7 +80,7 @@ final class Request extends Arguments {
      * Checks the size of a reply while it is collected. The limit is {@code aitta.limits.response-bytes}.
      *
      * @param bytes total size of the keys, fields and values so far
-     * @param instead what the client can do
+     * @param instead the workaround to suggest in the error
      */
     void requireReplyFits(long bytes, String instead) {
         int limit = services.limits().responseBytes();

@@ -7,7 +7,7 @@ import java.util.Optional;
 
 /**
  * Splits the bytes from a client into requests. These are arrays of bulk strings, or plain lines ("inline commands").
- * Incomplete requests are kept until the rest arrives. Error texts are those of Redis. Used by one thread.
+ * Incomplete requests are kept until the rest arrives. Error texts are those of Redis. Not thread-safe.
  */
 final class RequestReader {
     private static final int MAX_LINE_BYTES = 64 << 10;
@@ -19,7 +19,7 @@ final class RequestReader {
     static final int ARGUMENT_OVERHEAD = 16;
 
     private static final int FIRST_BUFFER_BYTES = 1024;
-    /** A larger buffer is released when it is empty: most connections are idle most of the time. */
+    /** A larger buffer is released when it is empty, because most connections are idle most of the time. */
     private static final int LARGEST_KEPT_BYTES = 64 << 10;
 
     private final int maxArguments;
@@ -28,9 +28,9 @@ final class RequestReader {
     private byte[] buffer = new byte[FIRST_BUFFER_BYTES];
     private int start;
     private int end;
-    /** The number of arguments that the current request still lacks; 0: no request has begun. */
+    /** The number of arguments still to be read for the current request; 0 between requests. */
     private int missing;
-    /** Bytes of the argument that is being read; -1: not known yet. */
+    /** Bytes of the argument that is being read; -1 if not known yet. */
     private int length = -1;
 
     private List<byte[]> arguments = new ArrayList<>();
@@ -68,7 +68,7 @@ final class RequestReader {
         end += bytes.length;
     }
 
-    /** The approximate heap that the buffer and the incomplete request take. */
+    /** The approximate heap size of the buffer and the incomplete request. */
     long heldBytes() {
         return buffer.length + (missing > 0 ? argumentsBytes : 0);
     }

@@ -23,7 +23,7 @@ final class ScanCommands {
     private static final int DEFAULT_PAGE = 10;
     /** The maximum number of pages that one SCAN reads. Its reply may therefore have a cursor but no keys. */
     private static final int MAX_PAGES = 64;
-    /** Keys that are read for RANDOMKEY to choose one of them. */
+    /** The number of keys that RANDOMKEY reads and chooses from. */
     private static final int RANDOM_ROWS = 64;
 
     private static final int KEY_OVERHEAD_BYTES = 56;
@@ -83,10 +83,7 @@ final class ScanCommands {
                 .thenApply(done -> Reply.bulks(found)));
     }
 
-    /**
-     * Takes a key of the first partition that has keys, beginning at a random one. Some keys are more likely than
-     * others.
-     */
+    /** Picks a key from the first non-empty partition, starting at a random one. The distribution is not uniform. */
     static Plan randomKey(Request request) {
         int partitions = request.table().partitions();
         int first = ThreadLocalRandom.current().nextInt(partitions);
@@ -104,7 +101,7 @@ final class ScanCommands {
                                 .key())));
     }
 
-    /** Runs asynchronous steps one after the other. Steps that complete immediately do not make the stack grow. */
+    /** Runs asynchronous steps sequentially. Steps that complete synchronously do not grow the stack. */
     private static CompletableFuture<Void> repeatWhile(
             BooleanSupplier condition, Supplier<CompletionStage<Void>> step) {
         var end = new CompletableFuture<Void>();
@@ -139,7 +136,7 @@ final class ScanCommands {
         return new Plan.Alone(() -> count(request).thenApply(Reply::integer));
     }
 
-    /** The keys of the client's table. In a large partition their number is estimated. */
+    /** Counts the keys of the client's table. For large partitions the count is an estimate. */
     static CompletionStage<Long> count(Request request) {
         var routes = request.table();
         List<CompletableFuture<CountReply>> counts = IntStream.range(0, routes.partitions())

@@ -9,9 +9,9 @@ import java.util.Optional;
 /**
  * The options of SCAN and HSCAN.
  *
- * @param pattern absent: all names
- * @param count about how many to read; 0: not given
- * @param type only keys of this type; absent: all
+ * @param pattern empty to match all names
+ * @param count a hint of how many to read; 0 if not given
+ * @param type only keys of this type; empty for all types
  * @param namesOnly whether to leave out the values of fields
  */
 record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, boolean namesOnly) {
@@ -54,7 +54,7 @@ record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, bo
         return pattern.isEmpty() || pattern.get().matches(name.toByteArray());
     }
 
-    /** The position that the cursor in a request stands for. */
+    /** Resolves the cursor in a request to a position. */
     static Cursors.Position from(Request request, int position, Object scope) {
         return Numbers.read(request.bytes(position)).stream()
                 .filter(cursor -> cursor >= 0)

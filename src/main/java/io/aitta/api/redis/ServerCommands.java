@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 
 /** Commands about the server as a whole. */
 final class ServerCommands {
-    /** The Redis version that Aitta reports. Clients decide by it which commands they send. */
+    /** The Redis version that Aitta reports. Clients use it to decide which commands to send. */
     static final String REDIS_VERSION = "7.2.4";
 
     private ServerCommands() {}
@@ -139,8 +139,8 @@ final class ServerCommands {
     }
 
     /**
-     * Returns the number of replicas, besides the primary, that certainly have the client's writes. Every acknowledged
-     * write is on a majority, so there is nothing to wait for.
+     * Returns the number of replicas, besides the primary, that are guaranteed to have the client's writes. Every
+     * acknowledged write is on a majority, so there is nothing to wait for.
      */
     static Plan waitForReplicas(Request request) {
         request.integer(1);

@@ -22,7 +22,7 @@ record Services(
         return routing().now().table(name);
     }
 
-    /** The deadline of a command that begins now, as {@link System#nanoTime} counts. */
+    /** The deadline of a command that starts now, on the {@link System#nanoTime} clock. */
     long deadline() {
         return System.nanoTime() + node.deadline().toNanos();
     }

@@ -19,7 +19,7 @@ final class Step {
     /** The command that this step belongs to; set when the command starts. */
     CommandRun run;
 
-    /** Null: it has not been done, or there is an error. */
+    /** Null if the step is pending or has failed. */
     Outcome outcome;
 
     ApiException error;

@@ -26,7 +26,7 @@ import java.util.function.BiConsumer;
 
 /**
  * Runs the steps of one partition, in groups of only reads or only writes. Redis clients do not expect to retry
- * commands after a transient error, so this class does it until the deadline. A write that is sent twice is applied
+ * commands after a transient error, so this class retries until the deadline. A write that is sent twice is applied
  * once ({@link WriteStamps}). Thread-safe.
  */
 final class StepRunner {
@@ -40,9 +40,9 @@ final class StepRunner {
             ErrorReason.TOO_STALE,
             ErrorReason.OUTCOME_UNKNOWN,
             ErrorReason.SESSION_FULL);
-    /** Rejections that a new session avoids. A session is ahead if it began while the clock was wrong. */
+    /** Rejections that a new session resolves. SESSION_AHEAD means that the session was started with a skewed clock. */
     private static final Set<ErrorReason> SESSION_OVER = Set.of(ErrorReason.SESSION_EXPIRED, ErrorReason.SESSION_AHEAD);
-    /** The name of the marker that serves as an inquiry. */
+    /** The name of the no-op marker that probes whether a write was applied. */
     private static final ByteString INQUIRY = ByteString.copyFromUtf8("?");
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
@@ -71,7 +71,7 @@ final class StepRunner {
         return group.done;
     }
 
-    /** A group of steps that is sent once or several times. */
+    /** A group of steps that are sent, and retried, together. */
     private abstract class Group {
         final CompletableFuture<Void> done = new CompletableFuture<>();
         final PartitionId partition;
@@ -91,9 +91,7 @@ final class StepRunner {
                             > Duration.ofMillis(BACKOFF_MILLIS.delay(retries)).toNanos();
         }
 
-        /**
-         * Sends the remaining steps immediately. No pause is needed, because the last attempt has completed some steps.
-         */
+        /** Sends the remaining steps without backoff, because the last attempt made progress. */
         void sendRest() {
             retries = 0;
             send();
@@ -143,20 +141,19 @@ final class StepRunner {
     }
 
     private final class Writes extends Group {
-        /** Steps that are not done yet, in their order. */
+        /** The pending steps, in order. */
         private List<Step> steps;
 
         private WriteStamps.Session session;
-        /** The steps' numbers in the session. */
+        /** The steps' sequence numbers in the session. */
         private List<Long> numbers;
-        /** The limit in the last request below which the partition may forget outcomes. */
+        /** The watermark sent with the last request. The partition may discard outcomes below it. */
         private long acknowledgedBelow;
 
         private boolean isRenewed;
         /**
-         * Whether the responses of several steps were lost. One of them may have been rejected while a later one was
-         * done, and must then not be sent again. To find out, an inquiry is sent with the number of each step: a write
-         * that changes nothing.
+         * Whether the responses to several steps were lost. A step that was rejected while a later one was applied must
+         * not be retried. To detect this, an inquiry (a no-op write) is sent with each step's sequence number.
          */
         private boolean isInquiring;
 
@@ -204,8 +201,8 @@ final class StepRunner {
         }
 
         private void take() {
-            // A step that is sent again is done after all others, so only the last steps of the group may be sent
-            // again.
+            // A retried step is applied after all the others, so only a suffix of the group can be retried without
+            // reordering.
             int from = steps.size();
             while (from > 0 && maySendAgain(from - 1)) {
                 from--;
@@ -252,8 +249,8 @@ final class StepRunner {
         }
 
         /**
-         * Fails the steps that were not done although a later one was. Those that were done stay, because sending them
-         * again fetches their outcomes.
+         * Fails the unapplied steps that a later step has overtaken. Applied steps are kept, because resending them
+         * fetches their outcomes.
          */
         private void keepThoseInOrder() {
             int lastDone = Lists.transform(steps, Writes::wasDone).lastIndexOf(true);
@@ -261,7 +258,7 @@ final class StepRunner {
             var keptNumbers = new ArrayList<Long>();
             for (int i = 0; i < steps.size(); i++) {
                 var step = steps.get(i);
-                // An inquiry that was applied has taken the number, so the first attempt cannot be done any more.
+                // An applied inquiry consumes the sequence number, so the original attempt can no longer be applied.
                 boolean hasLostNumber = step.outcome.hasMarker();
                 boolean isOvertaken = i < lastDone && !wasDone(step);
                 step.isPerhapsDone &= !hasLostNumber;
@@ -282,13 +279,14 @@ final class StepRunner {
             numbers = keptNumbers;
         }
 
-        /** Whether the partition has rejected an inquiry because the step has used its number. */
+        /** Whether the partition rejected the inquiry because the step had already used that sequence number. */
         private static boolean wasDone(Step step) {
             return step.outcome.getRejected().getReason() == ErrorReason.SESSION_REUSED;
         }
 
         /**
-         * Returns false if the next step may have been done already, and this one was not. Their order would change.
+         * Returns whether a step can be retried. An unapplied step cannot if the next one may have been applied,
+         * because that would reorder them.
          */
         private boolean maySendAgain(int position) {
             var step = steps.get(position);
@@ -302,8 +300,8 @@ final class StepRunner {
         }
 
         /**
-         * Returns whether the session stays full because another of its writes has no response yet. Steps that may have
-         * been applied must keep their numbers, because the partition recognizes them by these.
+         * Returns whether the session is stuck full behind another outstanding write, and can be replaced. Steps that
+         * may have been applied must keep their sequence numbers, which the partition uses for deduplication.
          */
         private boolean isHeldUp() {
             return steps.get(0).error.reason() == ErrorReason.SESSION_FULL
@@ -312,8 +310,8 @@ final class StepRunner {
         }
 
         /**
-         * The partition has forgotten the session. The steps are sent once more in a new one, unless an earlier attempt
-         * may have succeeded.
+         * Handles a session that the partition no longer accepts. The steps are retried once in a new session, unless
+         * an earlier attempt may have succeeded.
          */
         private void sessionIsForgotten() {
             long notBefore = steps.get(0).outcome.getRejected().getSessionsFromMillis();
@@ -354,7 +352,7 @@ final class StepRunner {
             }
         }
 
-        /** The error of a step that was not done this time. */
+        /** Returns the error for a step that this attempt did not apply. */
         private ApiException notDone(Step step, ApiException error) {
             return step.isPerhapsDone ? unknown(error.message()) : error;
         }

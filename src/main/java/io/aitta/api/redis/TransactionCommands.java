@@ -19,8 +19,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * MULTI, EXEC and WATCH. The commands in between become one operation on the primary of one partition, and their
- * effects one log entry, so nobody sees a part of them.
+ * MULTI, EXEC and WATCH. The queued commands run as one operation on a single partition's primary, and their effects
+ * form one log entry, so they become visible atomically.
  */
 final class TransactionCommands {
     private TransactionCommands() {}
@@ -81,23 +81,23 @@ final class TransactionCommands {
             String chosen = client.table;
             Principal known = client.caller;
             return transaction.plan(() -> {
-                // Later commands wait for EXEC only if a SELECT or AUTH is queued. Otherwise they may have changed the
-                // table or the caller since, and that change must stay.
+                // Update the client only if a queued SELECT or AUTH changed something. Without one, later commands do
+                // not wait for EXEC, and this could overwrite a table or caller that they have set.
                 if (!chosen.equals(table) || known != caller) {
                     client.table = chosen;
                     client.caller = known;
                 }
             });
         } finally {
-            // A queued SELECT or AUTH counts for the commands after it, but for later ones only if EXEC succeeds.
+            // A queued SELECT or AUTH applies to the rest of the transaction, but outlasts it only if EXEC succeeds.
             client.table = table;
             client.caller = caller;
         }
     }
 
-    /** Turns the queued commands into one operation, and its reply into theirs. */
+    /** Combines the queued commands into one operation, and splits its result into their replies. */
     private static final class Transaction {
-        /** For each queued command its reply, or its steps. */
+        /** The reply or the steps of each queued command. */
         private final List<Plan> parts = new ArrayList<>();
 
         private final RedisRequest.Builder operation = RedisRequest.newBuilder().setTransaction(true);

@@ -10,21 +10,23 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * Numbers the writes of this node's Redis clients. If the outcome of a write is unknown, the node can send it again
- * with the same number, and it is applied only once. The clients do not notice this. Each partition has its own
- * session, so that one unresponsive partition does not delay the others. Thread-safe.
+ * Assigns sequence numbers to the writes of this node's Redis clients. If the outcome of a write is unknown, the node
+ * can retry it with the same number, and it is applied only once. This is transparent to clients. Each partition has
+ * its own session, so that one unresponsive partition does not delay the others. Thread-safe.
  */
 final class WriteStamps {
     private static final int CLIENT_ID_BYTES = 16;
     private static final int MAX_SESSIONS = 20_000;
-    /** A session with this many outcomes to remember gets no new writes. The partition accepts four times as many. */
+    /**
+     * A session that retains this many outcomes gets no new writes. The partition's own limit is four times as high.
+     */
     private static final int MAX_REMEMBERED = 1000;
 
     private final Map<PartitionId, Session> sessions = new ConcurrentHashMap<>();
 
     private final LongSupplier nowMillis;
 
-    /** @param nowMillis the time of the cluster. Partitions reject sessions that begin much later */
+    /** @param nowMillis the cluster time. Partitions reject sessions whose start time is far ahead of it */
     WriteStamps(LongSupplier nowMillis) {
         this.nowMillis = nowMillis;
     }
@@ -36,7 +38,7 @@ final class WriteStamps {
             return session.isLong() ? renewed(partition, session) : session;
         }
         if (sessions.size() >= MAX_SESSIONS) {
-            // Most idle sessions are of tables that were dropped. Removing one while it is in use does no harm.
+            // Most idle sessions belong to dropped tables. Removing one that is still in use is harmless.
             sessions.values().removeIf(Session::isIdle);
         }
         return sessions.computeIfAbsent(partition, id -> new Session(nowMillis.getAsLong()));
@@ -45,7 +47,8 @@ final class WriteStamps {
     /**
      * Replaces a session that the partition has forgotten.
      *
-     * @param notBeforeMillis the partition accepts only sessions that began at this time or later, in ms since 1970
+     * @param notBeforeMillis the partition accepts only sessions that started at this time or later, in Unix
+     *     milliseconds
      */
     Session renewed(PartitionId partition, Session old, long notBeforeMillis) {
         return sessions.compute(
@@ -64,7 +67,7 @@ final class WriteStamps {
     static final class Session {
         private final ByteString clientId;
         private final long startedMillis;
-        /** Numbers of writes that have begun and not completed. */
+        /** The sequence numbers of in-flight writes. */
         private final TreeSet<Long> open = new TreeSet<>();
 
         private long last;
@@ -77,8 +80,8 @@ final class WriteStamps {
         }
 
         /**
-         * Returns the number of a new write. Call {@link #end} for each, or the partition must remember all later
-         * outcomes forever.
+         * Allocates a sequence number. The caller must {@link #end} it, or the partition has to retain all later
+         * outcomes indefinitely.
          */
         synchronized long begin() {
             open.add(++last);
@@ -86,7 +89,8 @@ final class WriteStamps {
         }
 
         /**
-         * The partition may forget the outcomes of all writes below this number. At least one write must be incomplete.
+         * The partition may discard the outcomes of all writes below this sequence number. Requires at least one write
+         * in flight.
          */
         synchronized long acknowledgedBelow() {
             return open.first();
@@ -95,7 +99,7 @@ final class WriteStamps {
         /**
          * A stamp for a write.
          *
-         * @param number the same each time that the write is sent
+         * @param number the sequence number, which stays the same across retries
          */
         SessionStamp stamp(long number, long acknowledgedBelow) {
             return SessionStamp.newBuilder()
@@ -106,7 +110,7 @@ final class WriteStamps {
                     .build();
         }
 
-        /** Returns whether the partition must remember many outcomes because one write has no response yet. */
+        /** Returns whether an outstanding write is making the partition retain too many outcomes. */
         private synchronized boolean isLong() {
             return !open.isEmpty() && last - open.first() >= MAX_REMEMBERED;
         }
@@ -115,7 +119,7 @@ final class WriteStamps {
             return open.isEmpty();
         }
 
-        /** Releases the number of a write that will not be sent again. */
+        /** Releases the number of a write that will not be retried. */
         synchronized void end(long number) {
             open.remove(number);
         }

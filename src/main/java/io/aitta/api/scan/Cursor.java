@@ -10,11 +10,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;
 
 /**
- * The position at which a scan continues. For clients it is opaque: a version, a checksum of the rest, the cluster, the
- * table's epoch, the range's checksum, the partition, the snapshot, and the last key that was read, if any.
+ * The position at which a scan continues. It is opaque to clients, and encodes a version, a checksum of the rest, the
+ * cluster, the table's epoch, the range's checksum, the partition, the snapshot, and the last key that was read, if
+ * any.
  *
- * @param after the last key that was read; null: begin at the start of the partition
- * @param snapshot the id of the partition's snapshot; empty: there is none yet
+ * @param after the last key that was read; null to start at the beginning of the partition
+ * @param snapshot the id of the partition's snapshot; empty if there is none yet
  */
 record Cursor(int partition, ByteString after, String snapshot) {
     private static final byte VERSION = 2;

@@ -8,13 +8,13 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
 /**
- * Shows bytes as text, and reads that text back. Printable text stays as it is, except that a backslash becomes
+ * Converts bytes to displayable text and back. Printable text stays as it is, except that a backslash becomes
  * {@code \\}. If the bytes are not printable text, each of them becomes {@code \xHH}.
  */
 final class KeyText {
     private KeyText() {}
 
-    /** @param maxBytes the bytes after these are left out */
+    /** @param maxBytes longer input is truncated */
     static String write(ByteString bytes, int maxBytes) {
         ByteString shown = bytes.size() <= maxBytes ? bytes : wholeCharacters(bytes, maxBytes);
         if (shown.isValidUtf8()) {
@@ -30,7 +30,7 @@ final class KeyText {
         return escaped.toString();
     }
 
-    /** Shortens bytes to a limit, at the end of a character if they are text. */
+    /** Truncates bytes to a limit, at a character boundary if they are text. */
     private static ByteString wholeCharacters(ByteString bytes, int maxBytes) {
         int end = maxBytes;
         while (end > maxBytes - 3 && end > 0 && (bytes.byteAt(end) & 0xc0) == 0x80) {

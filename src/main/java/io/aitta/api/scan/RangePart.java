@@ -18,7 +18,7 @@ import java.util.zip.CRC32C;
 /**
  * The part of a table that a {@link KeyRange} selects: the keys of a span, in one partition or in all of them.
  *
- * @param tag only keys with this hash tag; null: all keys of the span
+ * @param tag only keys with this hash tag; null for all keys of the span
  * @param first the first partition that may hold such keys
  * @param last the last one
  * @param checksum the checksum of the table's name and the range; cursors contain it
@@ -44,7 +44,7 @@ record RangePart(KeySpan span, ByteString tag, int first, int last, int checksum
         int first = 0;
         int last = table.partitions() - 1;
         if (tag != null || common.isPresent()) {
-            // If the prefix contains a whole hash tag, all keys that begin with it have this tag.
+            // If the prefix contains a whole hash tag, all keys that start with it have this tag.
             first = table.idOf(keyOf(tag != null ? tag : common.get())).partition();
             last = first;
         }

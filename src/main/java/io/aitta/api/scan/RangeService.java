@@ -135,8 +135,8 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     /**
      * Checks that all partitions have removed the keys. If every partition rejected, nothing has changed. If only some
-     * did, the outcome is unknown. The same request, sent again, removes the rest, unless a partition rejected its
-     * session or sequence number.
+     * did, the outcome is unknown. Retrying the request removes the rest, unless a partition rejected its session or
+     * sequence number.
      *
      * @param responses one for each partition, from {@code first} on
      * @throws ApiException if a partition has not removed its keys
@@ -172,10 +172,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
                         .with(worst.metadata());
     }
 
-    /**
-     * The most severe error decides the response: first one that no retry solves, then an unknown outcome, then any
-     * other.
-     */
+    /** Ranks errors by severity: non-retryable errors first, then unknown outcomes, then all others. */
     private static int weight(ApiException error) {
         return advice(error).equals(AGAIN) ? error.isOutcomeUnknown() ? 1 : 0 : 2;
     }

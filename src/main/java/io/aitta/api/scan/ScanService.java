@@ -38,7 +38,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
     /** The approximate size of a page, which a scan holds in memory. It may exceed this by one row. */
     private static final int PAGE_BYTES = 512 << 10;
     /**
-     * The size of a page in a stream. While the client does not take it, it is in memory twice: as rows and as encoded
+     * The page size of a streaming scan. Until the client reads a page, it is in memory twice: as rows and as encoded
      * bytes.
      */
     private static final int STREAM_PAGE_BYTES = 128 << 10;
@@ -72,12 +72,12 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
     }
 
     /**
-     * One scan in progress, from the position of a cursor. It reads one partition after the other, one page at a time,
-     * and only on request. Ask for the next page after the last one is complete. Any thread may call {@link #cancel}.
+     * A scan in progress, starting from a cursor. It reads the partitions sequentially, one page at a time and on
+     * demand. Request a page only after the previous one has completed. Any thread may call {@link #cancel}.
      */
     private final class Scan {
         private final ScanRequest request;
-        /** The time limit of each page of a stream. */
+        /** The per-page timeout of a streaming scan. */
         private final long pageNanos;
 
         private final Reservation memory;
@@ -86,7 +86,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
         private final ReadFreshness freshness;
         private final ExpiryClock expiryClock = new ExpiryClock(partitions);
         private Cursor cursor;
-        /** The number of rows that may still follow. */
+        /** The number of rows left before the limit is reached. */
         private long left;
 
         private boolean ended;
@@ -154,7 +154,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
             return entry.build();
         }
 
-        /** One page in progress. It takes several reads, one after the other. */
+        /** A page being filled by sequential reads. */
         private final class Page {
             /** Charged while the page waits for further reads, and cleared by any thread if the client is gone. */
             private final Queue<ScanEntry> entries = new ConcurrentLinkedQueue<>();
@@ -194,8 +194,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                             if (reads == 1) {
                                 throw ApiException.of((Rejection) reply);
                             }
-                            // Entries that were found before are sent. The next page starts where this one was
-                            // rejected.
+                            // Return the entries found so far. The next page resumes at the rejected read.
                             return finish();
                         });
             }

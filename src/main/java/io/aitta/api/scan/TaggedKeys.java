@@ -30,17 +30,17 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 
 /**
- * The keys of a range that have one hash tag. They are not neighbours, so they are read from one snapshot of their
- * partition, page by page. If the snapshot is lost, the request fails; it never continues in another snapshot.
+ * The keys in a range that share a hash tag. They are not contiguous in key order, so they are found by paging through
+ * a snapshot of their partition. If the snapshot is lost, the request fails rather than continuing on another one.
  *
  * @param part must have a hash tag, and so only one partition
  */
 record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart part, Call call) {
     static final int PAGE_ROWS = 512;
-    /** The maximum bytes of keys and values in a page. One more row may be in it. */
+    /** The size limit for the keys and values in a page. It may be exceeded by one row. */
     static final int PAGE_BYTES = 256 << 10;
 
-    /** The outcome that is assumed for a FAST removal, whose real outcome is not known yet: the key existed. */
+    /** A FAST delete is acknowledged before its outcome is known, so the key is assumed to have existed. */
     private static final Outcome ORDERED = Outcome.newBuilder()
             .setDelete(DeleteResponse.newBuilder().setExisted(true).setApplied(true))
             .build();
@@ -91,9 +91,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
         });
     }
 
-    /**
-     * Converts a rejection. The client did not ask for a scan, so SCAN_EXPIRED becomes an error that invites a retry.
-     */
+    /** Converts a rejection. The client did not ask for a scan, so SCAN_EXPIRED becomes a retryable error. */
     private ApiException toApiException(Rejection rejection) {
         return rejection.reason() == ErrorReason.SCAN_EXPIRED
                 ? ApiException.of(
@@ -107,8 +105,8 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
      * Removes all keys, page by page. Each key is removed only if it still has the version that the scan has seen, so
      * later writes are kept. Some removals may fail while others succeed.
      *
-     * <p>The writes have no session, because repeating them does no harm: a removal that arrives late finds another
-     * version, or no key.
+     * <p>The writes have no session, because they are idempotent: a removal that arrives late finds another version, or
+     * no key.
      *
      * @return the partition's log index; fails with an {@link ApiException}
      */
@@ -160,9 +158,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
             }
         }
 
-        /**
-         * The error to report. If keys were removed before it, the outcome is neither done nor rejected, but unknown.
-         */
+        /** Returns the error to report. If some keys were already removed, the outcome is reported as unknown. */
         ApiException ended(ApiException error) {
             if (removed == 0 && !error.isOutcomeUnknown()) {
                 return error;

@@ -23,11 +23,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * The base of commands for administration. If the node, table, partition or migration that the user names does not
- * exist, the exit code is 1, like that of {@code get} for a missing key.
+ * The base class for admin commands. If the node, table, partition or migration that the user names does not exist, the
+ * exit code is 1, like that of {@code get} for a missing key.
  */
 abstract class AdminCliCommand extends CliCommand {
-    /** The status of a wait while the responses have an older epoch than the change that is waited for. */
+    /** The status shown while responses still come from an epoch before the awaited change. */
     static final String STALE_RESPONSE = "the node that responded does not know of this change yet";
 
     private static final int MAX_TYPED_BYTES = 1_024;
@@ -43,7 +43,7 @@ abstract class AdminCliCommand extends CliCommand {
         }
     }
 
-    /** Prints a sentence about a change of the topology, with the new epoch. */
+    /** Prints a message about a topology change, with the new epoch. */
     final int printChange(String sentence, ChangeResponse response) {
         return printResult(sentence + ", epoch " + response.getEpoch(), response);
     }
@@ -66,7 +66,7 @@ abstract class AdminCliCommand extends CliCommand {
     /**
      * Returns the migrations.
      *
-     * @param table empty: all tables
+     * @param table empty for all tables
      * @param ended whether to include recently finished moves
      */
     final ListMigrationsResponse migrations(String table, boolean ended) {
@@ -93,7 +93,7 @@ abstract class AdminCliCommand extends CliCommand {
         }
     }
 
-    /** Reads one line, byte by byte, because a buffer could take the input for the next prompt too. */
+    /** Reads one line without buffering, so that it does not consume input meant for the next prompt. */
     private String typedLine() {
         var line = new ByteArrayOutputStream();
         try {
@@ -108,19 +108,19 @@ abstract class AdminCliCommand extends CliCommand {
         return line.toString(StandardCharsets.UTF_8);
     }
 
-    /** The base of commands for one node. */
+    /** The base class for commands for one node. */
     abstract static class ForNode extends AdminCliCommand {
         @Parameters(index = "0", paramLabel = "NODE", description = "The node.")
         String node;
     }
 
-    /** The base of commands for one table. */
+    /** The base class for commands for one table. */
     abstract static class ForTable extends AdminCliCommand {
         @Parameters(index = "0", paramLabel = "TABLE", description = "The table.")
         String table;
     }
 
-    /** The base of commands for one partition. */
+    /** The base class for commands for one partition. */
     abstract static class ForPartition extends ForTable {
         @Parameters(index = "1", paramLabel = "PARTITION", description = "The number of the partition, from 0.")
         int partition;
@@ -139,7 +139,7 @@ abstract class AdminCliCommand extends CliCommand {
             return epoch == null ? OptionalLong.empty() : OptionalLong.of(epoch);
         }
 
-        /** @param epoch null: none is given */
+        /** @param epoch null if none is given */
         static void check(Long epoch) {
             if (epoch != null && epoch < 1) {
                 throw CommandException.badInput("an epoch is 1 or more, not " + epoch);

@@ -32,7 +32,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands about backups. */
+/** Groups the backup commands. */
 @Command(
         name = "backup",
         description = "Creates, verifies and shows backups.",
@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
             BackupCommand.DescribeCommand.class
         })
 final class BackupCommand extends CommandGroup {
-    /** The base of the commands that read backups. */
+    /** The base class for the commands that read backups. */
     abstract static class BackupFilesCommand extends CliCommand {
         @Parameters(index = "0", paramLabel = "DIR", description = "The directory with the backups.")
         Path directory;
@@ -268,7 +268,7 @@ final class BackupCommand extends CommandGroup {
                 .put("started_millis", manifest.startedMillis());
     }
 
-    /** Returns the error for a problem with files or with the cluster. The user can run the command again. */
+    /** Converts a file or cluster failure to a command error. The command can be rerun. */
     static CommandException failed(Exception failure) {
         return CommandException.rejected(
                 failure instanceof IOException of ? "file error: " + ValueFiles.describe(of) : failure.getMessage());

@@ -31,7 +31,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Measures a cluster. */
+/** Benchmarks a cluster. */
 @Command(
         name = "bench",
         description = {
@@ -236,7 +236,7 @@ final class BenchCommand extends CliCommand {
         };
     }
 
-    /** Returns the constant with this name, in upper or lower case. */
+    /** Looks up a constant by name, ignoring case. */
     private static <E> E named(String option, String word, E[] all, Function<E, String> words) {
         return Stream.of(all)
                 .filter(one -> words.apply(one).equalsIgnoreCase(word))
@@ -280,7 +280,7 @@ final class BenchCommand extends CliCommand {
         }
     }
 
-    /** Reads a time that may be 0. */
+    /** Parses a duration that may be zero. */
     private static final class WarmUp implements picocli.CommandLine.ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {

@@ -73,7 +73,7 @@ final class CheckCommand extends CliCommand {
             return isHealthy ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
         }
         if (!isJson()) {
-            // The comparison takes long, so the verdict is shown first.
+            // Comparing replicas is slow, so print the health verdict first.
             printText(text(check));
             io().out().flush();
         }
@@ -109,8 +109,8 @@ final class CheckCommand extends CliCommand {
     }
 
     /**
-     * Compares the replicas of one partition, and asks repeatedly until the result is known. --timeout limits each
-     * call. The nodes limit the duration of the whole comparison.
+     * Compares the replicas of one partition, polling until the result is known. --timeout limits each call. The nodes
+     * limit the duration of the whole comparison.
      */
     private CompareReplicasResponse compare(String table, int partition) {
         var request = CompareReplicasRequest.newBuilder().setTable(table).setPartition(partition);

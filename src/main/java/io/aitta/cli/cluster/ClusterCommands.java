@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import picocli.CommandLine.Command;
 
-/** The lists of the commands for administration, in the order of the help. */
+/** Lists the admin commands, in help order. */
 public final class ClusterCommands {
     public static final List<Class<?>> BACKUPS = List.of(BackupCommand.class, RestoreCommand.class);
 
@@ -52,7 +52,7 @@ public final class ClusterCommands {
     public static final class UseCommand extends AdminCliCommand.ForTable {
         private Consumer<String> listener;
 
-        /** Sets the listener that gets the name of the table. */
+        /** Sets the listener that receives the name of the selected table. */
         public void onUse(Consumer<String> listener) {
             this.listener = listener;
         }

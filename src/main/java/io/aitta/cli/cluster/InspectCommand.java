@@ -25,13 +25,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands that check the data of a node that is not running. */
+/** Groups the commands that check the data of a stopped node. */
 @Command(
         name = "inspect",
         description = "Checks the data of a stopped node for corruption.",
         subcommands = {InspectCommand.BinlogCommand.class, InspectCommand.StoreCommand.class})
 final class InspectCommand extends CommandGroup {
-    /** The base of both commands. */
+    /** The base class for both commands. */
     abstract static class DataDirectoryCommand extends CliCommand {
         @Parameters(
                 paramLabel = "DIR",

@@ -87,7 +87,7 @@ final class JoinCommand extends CliCommand {
         words.add("--data-dir " + (dataDir == null ? "DIRECTORY" : ShellWords.quote(dataDir)));
         words.add("--host " + (host == null ? address : ShellWords.quote(host)));
         if (here) {
-            // All nodes are on one machine, so the usual ports are taken.
+            // All nodes are on one machine, so the default ports are taken.
             int port = members.stream()
                             .mapToInt(node -> endpoint(node).port())
                             .max()

@@ -15,7 +15,8 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Fetches a report on the whole cluster, if possible from a node that reaches a majority: a cut-off node sees little.
+ * Fetches a cluster-wide report, preferably from a node that can reach a majority, because an isolated node has only a
+ * partial view.
  */
 final class MajorityView {
     /** Short, because the other endpoints may well be down. */
@@ -23,7 +24,7 @@ final class MajorityView {
 
     private MajorityView() {}
 
-    /** For a report that takes one call, which --timeout limits. */
+    /** Fetches a report that needs a single call, bounded by --timeout. */
     static <R> R fetch(CliCommand command, Function<AdminBlockingStub, R> request, Predicate<R> isFromMinority) {
         return fetch(command, command.settings()::timeout, admin -> request.apply(admin.get()), isFromMinority);
     }
@@ -33,7 +34,7 @@ final class MajorityView {
      * none has a better one.
      *
      * @param timeout of the next call
-     * @param request gets a new stub for each call
+     * @param request receives a new stub for each call
      */
     static <R> R fetch(
             CliCommand command,
@@ -66,7 +67,7 @@ final class MajorityView {
         }
     }
 
-    /** Returns the warning of a minority as a paragraph to print before its report; empty if there is none. */
+    /** Formats the minority warning as a paragraph to print before the report; empty if there is none. */
     static String paragraph(String warning) {
         return warning.isEmpty() ? "" : "warning: " + warning + "\n\n";
     }

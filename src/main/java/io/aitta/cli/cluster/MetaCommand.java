@@ -7,7 +7,7 @@ import io.aitta.proto.v1.MigrateResponse;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands about the replicas of the topology. */
+/** Groups the commands that manage the topology's replicas. */
 @Command(
         name = "meta",
         description = "Shows and changes the nodes that store the topology.",

@@ -24,11 +24,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 
-/** The commands that move one replica, or the role of the primary. */
+/** The commands that move a replica or transfer a primary. */
 final class MoveCommands {
     private MoveCommands() {}
 
-    /** The base of all commands that start one migration. */
+    /** The base class for all commands that start one migration. */
     @JsonResponse(MigrateResponse.class)
     abstract static class StartMoveCommand extends AdminCliCommand {
         @Mixin
@@ -99,7 +99,7 @@ final class MoveCommands {
         }
     }
 
-    /** The base of the commands that add or remove a replica of one partition. */
+    /** The base class for the commands that add or remove a replica of one partition. */
     abstract static class ChangeReplicasCommand extends StartMoveCommand {
         @Parameters(index = "0", paramLabel = "TABLE", description = "The table.")
         String table;

@@ -10,8 +10,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Turns lists of migrations into progress. A terminal gets a table of the running migrations; a log gets a line for
- * each step of a migration. Both get a line when one finishes. Not thread-safe.
+ * Displays migration progress. A terminal gets a table of the running migrations; a log gets a line for each step of a
+ * migration. Both get a line when one finishes. Not thread-safe.
  */
 final class MovesProgress {
     private static final int MAX_ROWS = 16;

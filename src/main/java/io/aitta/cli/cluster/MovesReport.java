@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Migrations as text tables. */
+/** Formats migrations as text tables. */
 final class MovesReport {
     private static final int BAR = 16;
     private static final DateTimeFormatter TIME =

@@ -20,7 +20,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands about nodes. */
+/** Groups the node commands. */
 @Command(
         name = "node",
         description = "Shows, drains, replaces and removes nodes.",

@@ -19,7 +19,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands about partitions. */
+/** Groups the partition commands. */
 @Command(
         name = "partition",
         description = "Shows partitions, and recovers those that have lost their majority.",

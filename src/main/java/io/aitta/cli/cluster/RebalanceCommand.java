@@ -46,7 +46,8 @@ final class RebalanceCommand extends AdminCliCommand {
         epoch.expected().ifPresent(request::setExpectedEpoch);
         RebalanceResponse plan = admin().rebalance(request.build());
         Runnable printPlan = () -> print(plan, unused -> MovesReport.plan(plan) + summary(plan) + "\n");
-        // A person reads the plan while waiting. A script must not get a result from a wait that fails.
+        // Print text output now, so that the user can read the plan while waiting. JSON is printed only if the wait
+        // succeeds.
         if (!isJson()) {
             printPlan.run();
             io().out().flush();
@@ -69,7 +70,7 @@ final class RebalanceCommand extends AdminCliCommand {
         return what + transfers + ", epoch " + plan.getEpoch() + (dryRun ? "; nothing was done" : "");
     }
 
-    /** The rebalance is done when nothing is being moved and another one would move nothing. */
+    /** The rebalance is complete when no move is running and a new plan would be empty. */
     private Status<RebalanceResponse> poll(RebalanceResponse started, String table, MovesProgress progress) {
         var moves = migrations(table, true);
         progress.update(MovesReport.summary(moves), moves.getMigrationsList());

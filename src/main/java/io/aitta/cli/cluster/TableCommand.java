@@ -31,7 +31,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands about tables. */
+/** Groups the table commands. */
 @Command(
         name = "table",
         description = "Creates, alters, shows and drops tables.",
@@ -95,7 +95,7 @@ final class TableCommand extends CommandGroup {
         }
     }
 
-    /** Makes the request for a new table. Null stands for the cluster's default. */
+    /** Builds a create-table request. Null arguments select the cluster's defaults. */
     static CreateTableRequest.Builder createRequest(String name, Integer partitions, Integer replicas) {
         var request = CreateTableRequest.newBuilder().setName(name);
         if (partitions != null) {

@@ -14,7 +14,7 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Groups the commands about tokens. */
+/** Groups the token commands. */
 @Command(
         name = "token",
         description = {

@@ -22,7 +22,7 @@ import java.util.Locale;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Nodes, tables and partitions as text tables, as the topology has them or with their current state. */
+/** Formats nodes, tables and partitions as text tables, either as recorded in the topology or with their live state. */
 final class TopologyReport {
     private static final int MAX_ADDRESS_LENGTH = "255.255.255.255:65535".length();
     private static final int MAX_LABEL_LENGTH = 14;
@@ -49,7 +49,7 @@ final class TopologyReport {
 
     /**
      * Shortens an address to about the length of an IPv4 address and a port. A host name keeps its first part, because
-     * the rest is usually the same for all nodes. Other addresses lose their middle.
+     * the rest is usually the same for all nodes. Other addresses are elided in the middle.
      */
     static String shortened(String address) {
         if (address.length() <= MAX_ADDRESS_LENGTH) {
@@ -229,7 +229,7 @@ final class TopologyReport {
                         .toList());
     }
 
-    /** Returns the properties of a node without its replicas, one a line. */
+    /** Returns the properties of a node without its replicas, one per line. */
     static String node(Node node) {
         String note = note(node);
         return line("node", node.getId())

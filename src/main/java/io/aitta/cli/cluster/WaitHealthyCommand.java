@@ -59,7 +59,7 @@ import picocli.CommandLine.Command;
 final class WaitHealthyCommand extends CliCommand {
     private static final int MAX_LISTED = 3;
 
-    /** The lag, in log entries, up to which a replica counts as up to date. Under load there always is some lag. */
+    /** The lag, in log entries, up to which a replica counts as up to date. Under load there is always some lag. */
     private static final long MAX_LAG = 1_000;
 
     private static final Duration DEFAULT_LIMIT = Duration.ofMinutes(5);
@@ -82,7 +82,7 @@ final class WaitHealthyCommand extends CliCommand {
                 Polling.poll(Optional.of(within), Polling.INTERVAL, () -> poll(() -> callTimeout(within, beginNanos)));
         boolean healthy = result.last().isDone();
         String pending = result.last().pending();
-        // Without a problem in the last report, no node has responded.
+        // If the wait failed although the last report lists no problem, then no node responded.
         List<String> problems = last.problems().isEmpty() && !healthy ? List.of(pending) : last.problems();
         print(
                 () -> healthy ? "healthy: " + last.partitions() + " partitions, epoch " + last.epoch() + "\n" : "",
@@ -96,7 +96,7 @@ final class WaitHealthyCommand extends CliCommand {
         throw CommandException.notFound("not healthy within " + Durations.format(within) + ": " + pending);
     }
 
-    /** The client's default deadline, but no longer than what is left of the whole wait. */
+    /** The client's default timeout, capped at the remaining wait time. */
     private static Duration callTimeout(Duration within, long beginNanos) {
         Duration left = within.minusNanos(System.nanoTime() - beginNanos);
         return left.isNegative() ? Duration.ZERO : Collections.min(List.of(left, AittaClient.DEFAULT_DEADLINE));
@@ -140,7 +140,7 @@ final class WaitHealthyCommand extends CliCommand {
                     ListPartitionsRequest.newBuilder().setTable(table.getName()).setLive(true);
             all.addAll(admin.get().listPartitions(request.build()).getPartitionsList());
         }
-        // Migrations are listed last, so that those that have just begun are included.
+        // Migrations are listed last, so that those that have just started are included.
         var moves = admin.get().listMigrations(ListMigrationsRequest.getDefaultInstance());
         return new Report(moves.getEpoch(), all.size(), problems(nodes.getNodesList(), all, moves), false);
     }

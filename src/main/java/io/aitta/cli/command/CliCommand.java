@@ -21,7 +21,10 @@ import java.util.function.Supplier;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** The base of most commands. It gives them the common options, the input and output, and a client for the cluster. */
+/**
+ * The base class for most commands. It gives them the common options, the input and output, and a client for the
+ * cluster.
+ */
 public abstract class CliCommand implements Callable<Integer> {
     @Spec
     public CommandSpec spec;
@@ -62,7 +65,7 @@ public abstract class CliCommand implements Callable<Integer> {
         return globalOptions().tableOption();
     }
 
-    /** Returns the defaults with the options of this command line. */
+    /** Returns the defaults, overridden by the options of this command line. */
     public final CliSettings settings() {
         return globalOptions().applyTo(defaults);
     }
@@ -75,12 +78,12 @@ public abstract class CliCommand implements Callable<Integer> {
         return io;
     }
 
-    /** Returns the display for progress. It is on stderr, because stdout is for the result. */
+    /** Returns the progress display. It writes to stderr, because stdout is reserved for results. */
     public final ProgressDisplay progress() {
         return progress;
     }
 
-    /** Returns standard input, to read data from it. Fails if the prompt reads commands from it. */
+    /** Returns standard input as a data source. Fails if the REPL is reading commands from it. */
     public final InputStream stdin() {
         if (prompt) {
             throw CommandException.badInput("'-' would read the commands that follow; use --file or --hex here");
@@ -88,29 +91,30 @@ public abstract class CliCommand implements Callable<Integer> {
         return io.in();
     }
 
-    /** Prints a result as one line of text or as JSON. Returns the exit status of success. */
+    /** Prints a result as one line of text or as JSON. Returns the success exit status. */
     public final int printResult(String text, Supplier<ObjectNode> json) {
         return print(() -> text + "\n", json);
     }
 
-    /** Prints a response of the cluster as one line of text or as JSON. Returns the exit status of success. */
+    /** Prints a cluster response as one line of text or as JSON. Returns the success exit status. */
     public final int printResult(String text, Message response) {
         return print(response, unused -> text + "\n");
     }
 
-    /** Like {@link #printResult(String, Message)}, for text with its own newlines. */
+    /** Like {@link #printResult(String, Message)}, for text that includes its line endings. */
     public final <R extends Message> int print(R response, Function<R, String> text) {
         printText(format(response, text));
         return ExitStatus.DONE;
     }
 
-    /** Returns a response of the cluster in the output format of this command line, with a newline at its end. */
+    /** Formats a cluster response in the selected output format, with a trailing newline. */
     public final <R extends Message> String format(R response, Function<R, String> text) {
         return isJson() ? Json.print(response) + "\n" : text.apply(response);
     }
 
     /**
-     * Like {@link #printResult(String, Supplier)}, for text with its own newlines. Creates only the form that it prints.
+     * Like {@link #printResult(String, Supplier)}, for text that includes its line endings. Creates only the form that
+     * it prints.
      */
     public final int print(Supplier<String> text, Supplier<ObjectNode> json) {
         printText(isJson() ? json.get() + "\n" : text.get());
@@ -129,7 +133,7 @@ public abstract class CliCommand implements Callable<Integer> {
         printText("\n");
     }
 
-    /** Prints text that has its own newlines. */
+    /** Prints text without appending a newline. */
     public final void printText(String text) {
         io.out().print(text);
     }
@@ -159,7 +163,7 @@ public abstract class CliCommand implements Callable<Integer> {
         return ExitStatus.of(failure);
     }
 
-    /** Returns a client that starts from this node alone, and so uses only the nodes that this one reaches. */
+    /** Returns a client bootstrapped from this node alone, so it uses only the nodes that this one can reach. */
     public final AittaClient client(Endpoint node) {
         return clients.of(List.of(node), settings().security());
     }

@@ -23,7 +23,7 @@ public final class Clients implements AutoCloseable {
         });
     }
 
-    /** @param timeout the time limit of the next call, which begins now */
+    /** @param timeout the timeout for the next call, measured from now */
     public static AdminBlockingStub admin(AittaClient client, Duration timeout) {
         return client.admin().withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
     }

@@ -9,12 +9,12 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * The encryption and the token of a command's connections.
+ * The TLS and token settings for a command's connections.
  *
  * @param tls whether connections are encrypted; {@code ca} implies it
- * @param ca a PEM file of trusted certificate authorities; empty: those that Java trusts
- * @param tokenFile a file with nothing but a token in it; empty: none. A token on the command line would be visible to
- *     all users of the machine
+ * @param ca a PEM file of trusted certificate authorities; empty for the JVM's default trust store
+ * @param tokenFile a file containing only a token; empty if none. A token on the command line would be visible to all
+ *     users of the machine
  */
 public record ConnectionSecurity(boolean tls, String ca, String tokenFile) {
     private static final int MAX_CHARACTERS = 512;

@@ -8,7 +8,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import picocli.CommandLine.Option;
 
-/** The option to print a result again whenever it changes. On a terminal, it replaces the previous one. */
+/** The option to reprint a result whenever it changes. On a terminal, the output is redrawn in place. */
 public final class FollowMixin {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
 
@@ -22,7 +22,7 @@ public final class FollowMixin {
         return follow;
     }
 
-    /** Prints a response of the cluster once or, with the option, until Ctrl-C. Returns the exit status. */
+    /** Prints a cluster response once or, with the option, until Ctrl-C. Returns the exit status. */
     public <R extends Message> int print(CliCommand command, Supplier<R> request, Function<R, String> text) {
         if (!follow) {
             return command.print(request.get(), text);

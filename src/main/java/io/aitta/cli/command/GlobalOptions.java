@@ -6,7 +6,7 @@ import java.util.Optional;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
-/** The base of the {@code aitta} command: the options that all commands have. */
+/** The base class for the {@code aitta} command: the options that all commands have. */
 public abstract class GlobalOptions extends CommandGroup {
     @Option(
             names = "--endpoints",
@@ -73,7 +73,7 @@ public abstract class GlobalOptions extends CommandGroup {
             description = "Print the version.")
     private boolean version;
 
-    /** Returns {@code defaults} with the options of this command line. */
+    /** Returns {@code defaults} overridden by the options of this command line. */
     public CliSettings applyTo(CliSettings defaults) {
         return new CliSettings(
                 Optional.ofNullable(endpoints).orElse(defaults.endpoints()),

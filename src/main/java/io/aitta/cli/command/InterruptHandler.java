@@ -3,8 +3,8 @@ package io.aitta.cli.command;
 import org.jline.utils.Signals;
 
 /**
- * Tells a long command about the first Ctrl-C, so that it can stop gracefully and report what it has done. The second
- * Ctrl-C stops the process or, at a prompt, the command.
+ * Notifies a long-running command of the first Ctrl-C, so that it can stop gracefully and report what it has done. The
+ * second Ctrl-C stops the process or, at a prompt, the command.
  */
 public final class InterruptHandler implements AutoCloseable {
     private static final String SIGNAL = "INT";

@@ -1,6 +1,6 @@
 package io.aitta.cli.command;
 
-/** Checks numbers and times that users give, before anything is sent to a cluster. */
+/** Validates user-supplied numbers and durations before anything is sent to the cluster. */
 public final class Numbers {
     public static final int MAX_PARTITIONS = 4_096;
     public static final int MAX_REPLICAS = 7;
@@ -19,7 +19,7 @@ public final class Numbers {
         }
     }
 
-    /** @param limit the value of --limit; null: none was given */
+    /** @param limit the value of --limit; null if none was given */
     public static void checkLimit(Long limit) {
         if (limit != null && limit < 1) {
             throw CommandException.badInput("--limit must be at least 1, not " + limit);
@@ -27,7 +27,7 @@ public final class Numbers {
     }
 
     /**
-     * Returns the number of a partition.
+     * Validates and returns a partition number.
      *
      * @throws CommandException if no table can have such a partition
      */

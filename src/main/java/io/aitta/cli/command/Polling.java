@@ -14,13 +14,13 @@ import java.util.function.Supplier;
  * and fails after a minute without a response. Ctrl-C stops it.
  */
 public final class Polling {
-    /** The pause between two polls, unless a caller needs another. */
+    /** The default polling interval. */
     public static final Duration INTERVAL = Duration.ofMillis(300);
 
     private static final Duration MAX_UNREACHABLE = Duration.ofMinutes(1);
 
     /**
-     * What one poll has found.
+     * The result of one poll.
      *
      * @param value the result; null while the work is not done
      * @param pending what is left to do, in a few words
@@ -47,7 +47,7 @@ public final class Polling {
     /**
      * Polls until the work is done, and returns its result.
      *
-     * @param timeout empty: none
+     * @param timeout empty if none
      * @throws CommandException after the timeout or at Ctrl-C
      */
     public static <T> T await(Optional<Duration> timeout, Supplier<Status<T>> poll) {
@@ -61,7 +61,7 @@ public final class Polling {
                 : CommandException.notFound("not done within " + Durations.format(timeout.orElseThrow()) + continues);
     }
 
-    /** Like {@link #await}, for callers to whom a timeout or Ctrl-C is not an error. */
+    /** Like {@link #await}, but does not treat a timeout or Ctrl-C as an error. */
     public static <T> Result<T> poll(Optional<Duration> timeout, Duration interval, Supplier<Status<T>> poll) {
         var stop = new CountDownLatch(1);
         try (var interrupts = InterruptHandler.onCtrlC(stop::countDown)) {

@@ -9,7 +9,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Spec.Target;
 
-/** The option to show the progress of a long command, such as a backup. A terminal always shows it. */
+/** The option to show the progress of a long-running command, such as a backup. A terminal always shows it. */
 public final class ProgressMixin {
     private static final int BAR_WIDTH = 24;
     private static final double MIB = 1 << 20;
@@ -39,7 +39,7 @@ public final class ProgressMixin {
      * Shows the rows and bytes that were transferred so far, and their rates. Can be called for every row.
      *
      * @param done the part of {@code total} that is done, in any unit
-     * @param total 0: unknown, which shows no bar
+     * @param total 0 if unknown, which shows no bar
      */
     public void update(long rows, long bytes, long done, long total) {
         update(done, total, () -> totals(rows, bytes));

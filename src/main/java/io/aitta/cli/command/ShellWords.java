@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Splits a line into words as a shell does. Blanks separate words, unless they are in single or double quotes or after
- * a backslash. Within double quotes, a backslash escapes only a double quote and a backslash. A line that begins with #
+ * Splits a line into words as a shell does. Whitespace separates words, unless it is quoted or escaped with a
+ * backslash. Within double quotes, a backslash escapes only a double quote and a backslash. A line that starts with #
  * is a comment.
  */
 public final class ShellWords {
@@ -28,7 +28,7 @@ public final class ShellWords {
         return line.strip().startsWith("#") ? List.of() : new ShellWords(line).split();
     }
 
-    /** Quotes a word so that a shell and this class read it back. */
+    /** Quotes a word so that both a shell and this class parse it back unchanged. */
     public static String quote(String word) {
         return PLAIN.matcher(word).matches() ? word : "'" + word.replace("'", "'\\''") + "'";
     }

@@ -17,7 +17,7 @@ public final class ValueFiles {
 
     private ValueFiles() {}
 
-    /** Describes an error with a file, because Java's message is often only its name. */
+    /** Describes a file error. The exception's own message is often just the file name. */
     public static String describe(IOException failure) {
         if (failure instanceof NoSuchFileException missing) {
             return "there is no " + Text.quote(missing.getFile());

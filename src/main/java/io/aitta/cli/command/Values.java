@@ -20,7 +20,7 @@ public final class Values {
         return hex ? parseHex(text) : utf8(text);
     }
 
-    /** Reads hex digits. Blanks around them are ignored. */
+    /** Parses hex digits, ignoring surrounding whitespace. */
     public static ByteString parseHex(String text) {
         String digits = text.strip();
         if (digits.length() % 2 != 0) {
@@ -38,7 +38,7 @@ public final class Values {
         return hex ? utf8(HexFormat.of().formatHex(value.toByteArray())) : value;
     }
 
-    /** Writes a value in one line: backslash, tab, newline and carriage return are escaped as in C. */
+    /** Formats a value as a single line: backslash, tab, newline and carriage return are escaped as in C. */
     static ByteString escape(ByteString value) {
         var line = ByteString.newOutput(value.size());
         for (byte b : value) {
@@ -88,7 +88,7 @@ public final class Values {
         }
     }
 
-    /** Writes a token or cursor with characters that need no quotes in a shell. */
+    /** Encodes a token or cursor using only shell-safe characters. */
     public static String formatToken(ByteString token) {
         return Base64.getUrlEncoder().withoutPadding().encodeToString(token.toByteArray());
     }
@@ -96,7 +96,7 @@ public final class Values {
     /**
      * Decodes a token or cursor from the text that {@link #formatToken} returned.
      *
-     * @param text null: an empty token
+     * @param text null for an empty token
      * @throws IllegalArgumentException if the text is not valid base64
      */
     public static ByteString parseToken(String text) {

@@ -21,11 +21,11 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The commands for many keys. */
+/** The multi-key commands. */
 final class BatchCommands {
     private BatchCommands() {}
 
-    /** The base of the commands that take only keys. */
+    /** The base class for the commands that take only keys. */
     abstract static class MultiKeyCommand extends CliCommand {
         @Parameters(arity = "1..*", paramLabel = "KEY", description = "Keys, as UTF-8.")
         List<String> keys;

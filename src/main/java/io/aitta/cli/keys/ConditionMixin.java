@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Option;
 
-/** The options for the condition of a write. */
+/** The options for conditional writes. */
 final class ConditionMixin {
     @Option(names = "--if-absent", description = "Only if the key has no value.")
     private boolean absent;
@@ -58,7 +58,7 @@ final class ConditionMixin {
         return given.values().stream().findFirst();
     }
 
-    /** Makes the condition for a version, and rejects negative versions. */
+    /** Creates the condition for a version, and rejects negative versions. */
     static Condition version(long version) {
         if (version < 0) {
             throw CommandException.badInput("a version is 0 (no value) or more, not " + version);

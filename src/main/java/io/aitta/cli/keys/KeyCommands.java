@@ -23,7 +23,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The lists of all commands on keys, in the order of the help, and the commands for a single key. */
+/** Lists all key commands in help order, and implements the single-key ones. */
 public final class KeyCommands {
     public static final List<Class<?>> BASIC = List.of(
             GetCommand.class,
@@ -311,7 +311,7 @@ public final class KeyCommands {
         }
     }
 
-    /** The base of the commands for one key. */
+    /** The base class for the commands for one key. */
     abstract static class SingleKeyCommand extends CliCommand {
         @Parameters(index = "0", paramLabel = "KEY", description = "The key, as UTF-8.")
         String key;

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 
-/** Collects the outcomes of a command for many keys, of which some may fail. The worst one decides the exit status. */
+/** Collects the per-key outcomes of a multi-key command. The worst outcome determines the exit status. */
 final class KeyReport {
     private static final int IN_FLIGHT = 64;
 
@@ -107,7 +107,7 @@ final class KeyReport {
         return done == entries.size();
     }
 
-    /** Returns how many keys are done, such as {@code written 1 of 2}. */
+    /** Returns a summary count, such as {@code written 1 of 2}. */
     String counted(String verb) {
         return verb + " " + done + " of " + entries.size();
     }

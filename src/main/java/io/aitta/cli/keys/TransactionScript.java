@@ -22,8 +22,8 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * A transaction as users write it: one condition or operation a line, or one JSON object. It keeps the name and key of
- * each operation, which are printed with the result. Not thread-safe.
+ * A transaction as users write it: one condition or operation per line, or one JSON object. It keeps the name and key
+ * of each operation, which are printed with the result. Not thread-safe.
  */
 final class TransactionScript {
     private static final String CONDITIONS = "absent KEY, present KEY, version KEY N, value KEY VALUE";
@@ -62,7 +62,7 @@ final class TransactionScript {
         return transaction.build();
     }
 
-    /** Returns the operations that were done. */
+    /** Returns the operations that were executed. */
     List<Step> steps(boolean succeeded) {
         return succeeded ? thenSteps : elseSteps;
     }
@@ -117,7 +117,7 @@ final class TransactionScript {
     }
 
     /**
-     * Makes an operation.
+     * Creates an operation.
      *
      * @param text the operation as an error message shows it
      * @param words the operation, its key and its arguments

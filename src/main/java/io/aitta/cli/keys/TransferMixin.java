@@ -9,7 +9,7 @@ import picocli.CommandLine.Parameters;
 
 /** The file and the format of {@code export} and {@code import}. */
 final class TransferMixin {
-    /** The name that stands for a pipe. */
+    /** The file name that means stdin or stdout. */
     private static final String PIPE = "-";
 
     @Parameters(paramLabel = "FILE", description = "The file; - is a pipe: standard output or input.")
@@ -45,7 +45,7 @@ final class TransferMixin {
         return resume;
     }
 
-    /** Says that not all rows were transferred, and what to do. */
+    /** Returns the message for an incomplete transfer, including what to do next. */
     String stoppedAfter(long rows) {
         return "stopped after " + rows + " rows" + (isPipe() ? "" : "; --resume continues from here");
     }

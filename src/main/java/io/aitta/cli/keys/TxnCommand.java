@@ -113,7 +113,7 @@ final class TxnCommand extends CliCommand {
         return TransactionScript.read(text.toStringUtf8());
     }
 
-    /** @param steps the operations that were done */
+    /** @param steps the operations that were executed */
     private int report(List<TransactionScript.Step> steps, TransactionResult result) {
         var json = Json.object().put("succeeded", result.succeeded()).put("version", result.version());
         var results = json.putArray("results");
@@ -156,7 +156,7 @@ final class TxnCommand extends CliCommand {
             json.put("value", incremented.value()).put("version", incremented.version());
             return Optional.of(Values.utf8(Long.toString(incremented.value())));
         }
-        // All other results say whether the key existed. Only a set also succeeds if it did not.
+        // All other results report whether the key existed. Only a set succeeds on a missing key.
         json.setAll(Json.of((Record) step));
         boolean done = step instanceof TransactionResult.Step.Set
                 || json.get("existed").booleanValue();

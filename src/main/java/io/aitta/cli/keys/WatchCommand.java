@@ -103,8 +103,7 @@ final class WatchCommand extends CliCommand {
         while (left > 0 && !stopped.get()) {
             Optional<Change> change = feed.poll(Duration.ZERO);
             if (change.isEmpty()) {
-                // Flush only when no further change is waiting: users see changes immediately, and many go out
-                // together.
+                // Flush only when no more changes are queued, so that output is prompt but bursts are still batched.
                 io().out().flush();
                 change = feed.poll(STOP_CHECK_INTERVAL);
             }

@@ -69,7 +69,7 @@ public final class WriteMixin {
         return command.printResult("OK", () -> json);
     }
 
-    /** Reports a write whose result is a number, with its name in JSON. */
+    /** Reports a write with a numeric result. {@code name} is its JSON field. */
     int number(CliCommand command, String key, long version, String name, long number) {
         var json = Json.object().put("key", key);
         return isFast()

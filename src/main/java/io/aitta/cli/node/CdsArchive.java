@@ -75,7 +75,7 @@ public final class CdsArchive {
     public static void deleteIfRejected() {
         String archive = System.getProperty(ARCHIVE);
         if (archive != null && !isSharing()) {
-            new File(archive).delete(); // fails in a read-only installation, which then does without CDS
+            new File(archive).delete(); // fails in a read-only installation, which then runs without CDS
         }
     }
 
@@ -84,7 +84,7 @@ public final class CdsArchive {
     }
 
     /**
-     * Returns the options with which another JVM maps this archive.
+     * Returns the options that make another JVM map this archive.
      *
      * @param record whether that JVM records the class list if the archive is missing
      */
@@ -102,7 +102,7 @@ public final class CdsArchive {
      * is writing the archive or has done so.
      *
      * @param required a class that every representative run loads; a list without it is not used
-     * @param err gets a line if the archive cannot be written
+     * @param err receives a line if the archive cannot be written
      * @param announce whether to say on {@code err} what the user is waiting for
      */
     public void write(Class<?> required, PrintStream err, boolean announce) {
@@ -115,7 +115,7 @@ public final class CdsArchive {
             String name = required.getName().replace('.', '/');
             // Newer JDKs add an id after the name.
             if (classes.contains(name + "\n") || classes.contains(name + " id: ")) {
-                // The JVM may be in the middle of the last line.
+                // Drop the last line, which the JVM may still be writing.
                 writeUnderLock(classes.substring(0, classes.lastIndexOf('\n') + 1), err, announce);
             }
         } catch (IOException e) {
@@ -162,7 +162,7 @@ public final class CdsArchive {
                 .redirectOutput(Redirect.DISCARD)
                 .start();
         try {
-            // Otherwise it would outlive this JVM after a signal.
+            // Without this hook, the child process would outlive a JVM that is stopped by a signal.
             Runtime.getRuntime()
                     .addShutdownHook(
                             new Thread(() -> process.destroyForcibly().onExit().join()));
@@ -174,7 +174,7 @@ public final class CdsArchive {
         }
     }
 
-    /** A JVM checks only the header of an archive, and crashes on corrupt content. So: fsync, then rename. */
+    /** Fsyncs before renaming, because a JVM validates only the archive's header and crashes on corrupt content. */
     private void publish(Path dump) throws IOException {
         try (var channel = FileChannel.open(dump, READ)) {
             channel.force(true);
@@ -182,7 +182,7 @@ public final class CdsArchive {
         Files.move(dump, file, StandardCopyOption.ATOMIC_MOVE);
     }
 
-    /** Also deletes those of other processes, which may have been killed. */
+    /** Also deletes the temporary files of other processes, which may have been killed. */
     private void deleteTemporaryFiles() throws IOException {
         try (var files = Files.newDirectoryStream(file.getParent(), file.getFileName() + ".*.tmp")) {
             for (Path temporary : files) {

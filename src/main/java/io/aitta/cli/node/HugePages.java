@@ -11,7 +11,7 @@ public final class HugePages {
 
     private HugePages() {}
 
-    /** Empty if this system has no such pages. The JVM rejects the option on other systems than Linux. */
+    /** Empty if the system does not support huge pages. The JVM accepts the option only on Linux. */
     public static List<String> option() {
         try {
             return Files.readString(STATE).contains("[never]") ? List.of() : List.of("-XX:+UseTransparentHugePages");

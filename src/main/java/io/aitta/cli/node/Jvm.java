@@ -3,13 +3,13 @@ package io.aitta.cli.node;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Starts further JVMs with this program. */
+/** Launches this program in child JVMs. */
 public final class Jvm {
     private Jvm() {}
 
     /**
-     * Returns this JVM's {@code java} and class path, with the options that the launcher script gives every JVM and
-     * explains. More options and the main class can follow.
+     * Returns this JVM's {@code java} executable and class path, plus the common options that are documented in the
+     * launcher script. Callers append further options and the main class.
      */
     public static List<String> command() {
         return List.of(

@@ -202,7 +202,7 @@ public final class LocalCluster implements AutoCloseable {
             return;
         }
         stopped = true;
-        // One after the other, so that each node can transfer its primaries. Nodes that stop together wait for one
+        // Stop the nodes one at a time, so that each can transfer its primaries. Nodes that stop together wait for one
         // another.
         for (Process process : processes.values()) {
             process.destroy();
@@ -223,7 +223,7 @@ public final class LocalCluster implements AutoCloseable {
         }
     }
 
-    /** Removes a directory with its content. */
+    /** Deletes a directory recursively. */
     public static void remove(Path directory) {
         try {
             Directories.delete(directory);

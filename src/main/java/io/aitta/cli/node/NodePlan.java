@@ -9,7 +9,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * One node of a quickstart. Node i, from 0, has the name n(i+1), and its ports are 10 i above those of the first node.
+ * One node of a quickstart cluster. Node i (zero-based) is named n(i+1), and its ports are offset by 10 * i from the
+ * first node's.
  *
  * @param grpcPort the first of its ports
  */
@@ -17,7 +18,7 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
     public static final String HOST = "127.0.0.1";
     private static final int STEP = 10;
 
-    /** The ports of a node, in their order. */
+    /** The ports of a node, in order. */
     enum Port {
         GRPC("gRPC"),
         CLUSTER("cluster"),
@@ -25,7 +26,7 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
         REDIS("Redis"),
         REPLICATION("replication");
 
-        /** The purpose of the port, as messages name it. */
+        /** The port's name in messages. */
         final String use;
 
         Port(String use) {
@@ -66,7 +67,7 @@ public record NodePlan(String id, int grpcPort, Path dataDir) {
         String seeds = all.stream().map(node -> HOST + ":" + node.clusterPort()).collect(Collectors.joining(","));
         var arguments = new ArrayList<>(List.of("serve", "--node-id", id, "--data-dir", dataDir.toString()));
         arguments.addAll(List.of("--host", HOST, "--seeds", seeds));
-        // A quickstart may be started again on other ports, and its seeds are all its nodes.
+        // A quickstart may be restarted on different ports. This is safe because the seeds list all of its nodes.
         arguments.add("--relocated");
         for (Port port : Port.values()) {
             arguments.addAll(List.of("--" + port.use.toLowerCase(Locale.ROOT) + "-port", Integer.toString(port(port))));

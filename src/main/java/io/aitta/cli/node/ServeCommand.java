@@ -129,7 +129,7 @@ public final class ServeCommand implements Callable<Integer> {
         return Main.run(options);
     }
 
-    /** Returns the settings from the options, after checks. */
+    /** Validates the options and returns the resulting settings. */
     public ServeOptions options() {
         if (config != null && !Files.isReadable(config)) {
             throw CommandException.badInput("--config: there is no readable file " + Text.quote(config.toString()));

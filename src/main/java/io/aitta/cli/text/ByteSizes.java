@@ -6,14 +6,14 @@ import java.util.OptionalLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Sizes in bytes as people write them: {@code 65536}, {@code 64KiB}, {@code 1MiB}. */
+/** Parses and formats human-readable sizes: {@code 65536}, {@code 64KiB}, {@code 1MiB}. */
 public final class ByteSizes {
     private static final Pattern FORM = Pattern.compile("(\\d{1,12})(B|KiB|MiB|GiB)?");
     private static final List<String> UNITS = List.of("B", "KiB", "MiB", "GiB");
 
     private ByteSizes() {}
 
-    /** Reads a size; empty if the text is not one. */
+    /** Parses a size; empty if the text is malformed. */
     public static OptionalLong parse(String text) {
         Matcher form = FORM.matcher(text);
         return form.matches()
@@ -22,7 +22,7 @@ public final class ByteSizes {
                 : OptionalLong.empty();
     }
 
-    /** Writes a size with one decimal, in the largest unit that fits. */
+    /** Formats a size with one decimal, in the largest unit that fits. */
     public static String approximate(long bytes) {
         int unit = 0;
         double count = bytes;
@@ -33,7 +33,7 @@ public final class ByteSizes {
         return unit == 0 ? bytes + " B" : String.format(Locale.ROOT, "%.1f %s", count, UNITS.get(unit));
     }
 
-    /** Writes a size exactly, in the largest unit that divides it. */
+    /** Formats a size exactly, in the largest unit that divides it. */
     public static String exact(long bytes) {
         int unit = 0;
         long count = bytes;

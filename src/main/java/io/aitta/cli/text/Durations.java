@@ -8,21 +8,24 @@ import java.util.Optional;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Times as people write them: {@code 500ms}, {@code 5s}, {@code 1h30m}, {@code 7d}; without a unit, seconds. */
+/**
+ * Parses and formats human-readable durations: {@code 500ms}, {@code 5s}, {@code 1h30m}, {@code 7d}. The default unit
+ * is seconds.
+ */
 public final class Durations {
     private Durations() {}
 
-    /** Reads a time, rounded down to milliseconds; empty if the text is not one. */
+    /** Parses a duration, rounded down to milliseconds; empty if the text is malformed. */
     public static Optional<Duration> parse(String text) {
         return DurationText.parseMillis(text).map(Duration::ofMillis);
     }
 
-    /** Writes how long something has been running, without milliseconds. */
+    /** Formats an uptime, without milliseconds. */
     public static String formatUptime(long millis) {
         return format(Duration.ofSeconds(millis / 1_000));
     }
 
-    /** Writes a time exactly, in the form that {@link #parse} reads. */
+    /** Formats a duration exactly, in the syntax that {@link #parse} accepts. */
     public static String format(Duration time) {
         long millis = time.toMillis();
         var text = new StringBuilder();
@@ -45,9 +48,9 @@ public final class Durations {
     }
 
     /**
-     * Reads a time above zero, of any length.
+     * Parses a positive duration, with no upper limit.
      *
-     * @throws TypeConversionException if the text is not one
+     * @throws TypeConversionException if the text is invalid
      */
     public static Duration parsePositive(String text) {
         return parse(text)
@@ -56,7 +59,7 @@ public final class Durations {
                         "'" + text + "' is not a time above zero, such as 500ms, 30s, 1h30m or 7d"));
     }
 
-    /** Reads a timeout: above zero and at most ten minutes; see {@link Durations}. */
+    /** Parses a timeout, which must be positive and at most ten minutes; see {@link Durations}. */
     public static final class TimeoutConverter implements ITypeConverter<Duration> {
         private static final Duration MAX = Duration.ofMinutes(10);
 

@@ -10,7 +10,7 @@ import java.util.function.Supplier;
  */
 public final class ProgressDisplay {
     private static final String ERASE_BELOW = "\u001b[J";
-    /** Tells the terminal to cut long lines off, so that each takes one row. */
+    /** Disables line wrapping, so that each line takes one terminal row. */
     private static final String NO_WRAP = "\u001b[?7l";
 
     private static final String WRAP = "\u001b[?7h";
@@ -62,7 +62,7 @@ public final class ProgressDisplay {
         out.flush();
     }
 
-    /** For frequent updates: shows at most five a second on a terminal, and one a second elsewhere. */
+    /** Shows a status at most five times per second on a terminal, and once per second elsewhere. */
     public synchronized void showThrottled(Supplier<String> status) {
         long now = System.nanoTime();
         if (now - updatedNanos >= (terminal ? TERMINAL_INTERVAL : LOG_INTERVAL).toNanos()) {

@@ -9,12 +9,12 @@ public final class Text {
 
     private Text() {}
 
-    /** Returns a number of things, such as {@code 1 node} or {@code 3 nodes}. */
+    /** Formats a count with its noun, such as {@code 1 node} or {@code 3 nodes}. */
     public static String count(long count, String noun) {
         return count + " " + noun + (count == 1 ? "" : "s");
     }
 
-    /** Puts text in quotes for a message, and shortens it. */
+    /** Quotes and truncates text for use in a message. */
     public static String quote(String text) {
         return "'" + (text.length() <= MAX_QUOTED ? text : text.substring(0, MAX_QUOTED) + "...") + "'";
     }

@@ -34,7 +34,7 @@ public final class TextTable<T> {
             int width = cells.stream().mapToInt(String::length).max().orElseThrow();
             boolean numeric =
                     cells.stream().skip(1).allMatch(cell -> cell.chars().allMatch(Character::isDigit));
-            // Blanks at the end of a line are needless, and with one wide cell they would fill the memory.
+            // Avoid trailing padding, which would waste a lot of memory if one cell is very wide.
             boolean padded = numeric || column != columns.get(columns.size() - 1);
             for (int i = 0; i < cells.size(); i++) {
                 String padding = padded ? " ".repeat(width - cells.get(i).length()) : "";

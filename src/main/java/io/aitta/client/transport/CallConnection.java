@@ -26,7 +26,7 @@ final class CallConnection {
         return channel;
     }
 
-    /** Grows with each reconnect. Read it before starting a call. */
+    /** Incremented on each reconnect. Read it before starting a call. */
     int generation() {
         return generation;
     }

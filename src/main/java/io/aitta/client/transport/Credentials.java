@@ -13,9 +13,9 @@ import java.nio.file.Path;
 public final class Credentials {
     public static final Credentials NONE = new Credentials(null, null);
 
-    /** Null: connections are not encrypted. */
+    /** Null if connections are not encrypted. */
     private final SslContext tls;
-    /** Null: no token. */
+    /** Null if there is no token. */
     private final String token;
 
     private Credentials(SslContext tls, String token) {

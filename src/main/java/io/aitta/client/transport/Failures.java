@@ -20,10 +20,7 @@ import java.security.cert.CertificateExpiredException;
 import java.time.Duration;
 import java.util.Set;
 
-/**
- * Converts gRPC statuses and errors of single keys to the three kinds of {@link AittaException}, by the rules in
- * kv.proto.
- */
+/** Converts gRPC statuses and per-key errors to the three kinds of {@link AittaException}, by the rules in kv.proto. */
 public final class Failures {
     /**
      * Temporary rejections. A retry can succeed: the queue gets shorter, or the retry acknowledges earlier responses.
@@ -33,7 +30,7 @@ public final class Failures {
     private Failures() {}
 
     /**
-     * Converts the failure of a single call.
+     * Converts the failure of a unary call.
      *
      * @param sent whether the request may have left this process
      * @param changes whether the call would have changed something
@@ -50,7 +47,7 @@ public final class Failures {
     /**
      * Converts the error of a call, which was sent alone or in a streaming session.
      *
-     * @param cause null: there is none
+     * @param cause null if there is none
      */
     static AittaException of(CallError error, boolean changes, Endpoint node, Throwable cause) {
         Status.Code code = Status.fromCodeValue(error.getCode()).getCode();
@@ -71,7 +68,7 @@ public final class Failures {
         if (!changes || nothingHappened) {
             return new Unavailable(reason, nodeSaid, retryAfter, cause);
         }
-        // Some partitions have done their part of the write, and another one has forgotten the session.
+        // Some partitions applied the write, but another no longer has the session.
         boolean isForgotten = error.containsMetadata("sessions_from_millis");
         return new OutcomeUnknown(
                 nodeSaid,
@@ -86,7 +83,7 @@ public final class Failures {
                         : cause);
     }
 
-    /** Converts the error of a single call, with the details of its google.rpc.Status. */
+    /** Converts the error of a unary call, with the details of its google.rpc.Status. */
     static CallError error(Status status, Metadata trailers) {
         Status.Code code = isConnectionThrottled(status) ? Status.Code.UNAVAILABLE : status.getCode();
         var plain = CallError.newBuilder().setCode(code.value());
@@ -114,7 +111,7 @@ public final class Failures {
 
     /**
      * gRPC reports the HTTP/2 error ENHANCE_YOUR_CALM, such as a proxy's "too_many_pings", as RESOURCE_EXHAUSTED. But
-     * it is a lost connection and no rejection: the call may have been executed, and a retry can succeed.
+     * it is a lost connection rather than a rejection: the call may have been executed, and a retry can succeed.
      */
     private static boolean isConnectionThrottled(Status status) {
         return status.getCode() == Status.Code.RESOURCE_EXHAUSTED
@@ -122,7 +119,7 @@ public final class Failures {
                 && status.getDescription().contains("HTTP/2 error code: ENHANCE_YOUR_CALM");
     }
 
-    /** Converts the error of one key in a call for many keys. */
+    /** Converts a per-key error of a multi-key call. */
     public static AittaException of(KeyError error) {
         ErrorReason reason = reasonNamed(error.getReason());
         String unknownReason = reason == ErrorReason.UNRECOGNIZED ? " (" + error.getReason() + ")" : "";
@@ -162,7 +159,7 @@ public final class Failures {
         };
     }
 
-    /** A reason that this client has no constant for stays in the message, as does a status without a reason. */
+    /** Includes an unrecognized reason in the message, or the status code if there is no reason. */
     private static String messageOf(CallError error, Status.Code code, ErrorReason reason) {
         String message = error.getMessage().isEmpty() ? code.name() : error.getMessage();
         if (reason == ErrorReason.UNRECOGNIZED) {

@@ -12,7 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * The fields of one method of {@code aitta.v1.Kv} that the client sets and reads in the same way for every method.
  *
- * @param consistency null for a write, and so is {@code maxStaleness}
+ * @param consistency null for a write, as is {@code maxStaleness}
  * @param call the field of {@link PipelineCall} for the request, which has the name of the method; null if the method
  *     cannot be used in streaming sessions
  * @param response the field of {@link PipelineResult} for the response; null if {@code call} is null

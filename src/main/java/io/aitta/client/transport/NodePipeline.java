@@ -24,9 +24,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The streaming session with one node. The first call opens it, and so does the first call after it broke or after a
- * reconnect. If no other call is in flight, a call is sent immediately by its own thread. Calls that arrive while the
- * writer is busy are sent together in one message. Nothing is written while the connection is not ready for more.
+ * The streaming session with one node. It is opened on demand, and reopened after a failure or reconnect. If no other
+ * call is in flight, a call is sent immediately on the caller's thread. Calls that arrive while the writer is busy are
+ * sent together in one message. Nothing is written while the connection is not ready for more.
  *
  * <p>Every call is completed once: by the node's response, by {@link #sweep} at its deadline, or when the stream closes.
  * Thread-safe.
@@ -34,7 +34,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 final class NodePipeline {
     /** The maximum number of calls that can wait to be sent. Further calls are rejected. */
     static final int MAX_WAITING = 100_000;
-    /** The limits of one message. Its last call can make it larger: nodes accept messages of 9 MiB by default. */
+    /**
+     * Soft limits for one message. Its last call may exceed them, which is fine because nodes accept 9 MiB by default.
+     */
     private static final int MESSAGE_CALLS = 1024;
 
     private static final int MESSAGE_BYTES = 256 << 10;
@@ -42,9 +44,8 @@ final class NodePipeline {
     private static final int MESSAGES_AHEAD = 4;
 
     /**
-     * While this thread handles a response message, callbacks may make new calls. This list has the pipelines of these
-     * calls, which write them together after the whole message is handled. Null: this thread handles no response
-     * message.
+     * The pipelines to flush after this thread has handled the current response message, so that calls made from
+     * callbacks are batched. Null if the thread is not handling a response.
      */
     private static final ThreadLocal<List<NodePipeline>> GATHERING = new ThreadLocal<>();
 
@@ -53,7 +54,7 @@ final class NodePipeline {
     private final Executor executor;
     private final Queue<PipelinedCall<?, ?>> waiting = new ConcurrentLinkedQueue<>();
     private final AtomicInteger waitingCount = new AtomicInteger();
-    /** The number of calls of {@link #write} that the writing thread has not handled yet; 0: no thread is writing. */
+    /** The number of calls of {@link #write} that the writing thread has not handled yet; 0 if no thread is writing. */
     private final AtomicInteger writing = new AtomicInteger();
 
     private final AtomicBoolean scheduled = new AtomicBoolean();
@@ -206,7 +207,7 @@ final class NodePipeline {
         private final ClientCall<PipelineRequest, PipelineResponse> stream = connection
                 .channel()
                 .newCall(KvGrpc.getPipelineMethod(), CallOptions.DEFAULT.withStreamTracerFactory(connected));
-        /** The id of the last call that was sent; 0: none. Only the writer changes it. */
+        /** The id of the last call that was sent; 0 if none. Only the writer changes it. */
         private volatile long lastId;
 
         /** Null until the stream is closed. */

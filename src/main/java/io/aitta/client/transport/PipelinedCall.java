@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
  * of the session, whichever comes first. Thread-safe.
  */
 final class PipelinedCall<Q, R> extends CompletableFuture<R> {
-    /** The maximum bytes that a message of a session needs in addition to its only request. */
+    /** The maximum envelope overhead of a session message that carries a single request. */
     private static final int ENVELOPE_BYTES = 32;
 
     private final Endpoint node;
@@ -43,7 +43,7 @@ final class PipelinedCall<Q, R> extends CompletableFuture<R> {
         return deadlineNanos - nowNanos <= 0;
     }
 
-    /** The reply's field for a method has the response type of that method, so that the cast is safe. */
+    /** The cast is safe because a method's result field has that method's response type. */
     @SuppressWarnings("unchecked")
     void responded(PipelineResult response) {
         if (response.getResponseCase().getNumber() == method.response().number()) {

@@ -7,9 +7,8 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 
 /**
- * A field of a generated message that is neither repeated nor an enum. It does the same as {@code getField} and
- * {@code setField} of protobuf, without their reflection, which took a sixth of the client's CPU time for a read.
- * Immutable.
+ * An accessor for a singular, non-enum field of a generated message. Equivalent to protobuf's {@code getField} and
+ * {@code setField}, but avoids their reflection, which took a sixth of the client's CPU time per read. Immutable.
  */
 public final class ProtoField {
     private final int number;

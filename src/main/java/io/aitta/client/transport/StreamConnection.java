@@ -88,7 +88,7 @@ final class StreamConnection {
         Transport.start(call, Empty.getDefaultInstance(), 1, new ClientCall.Listener<Empty>() {
             @Override
             public void onClose(Status status, Metadata trailers) {
-                // Any other error comes from the node, or has closed the streams too.
+                // Only a timeout matters: any other error either came from the node or has already closed the streams.
                 if (status.getCode() == Status.Code.DEADLINE_EXCEEDED && lastReceivedNanos == lastReceived) {
                     hasTimedOut = true;
                     channel.shutdownNow();

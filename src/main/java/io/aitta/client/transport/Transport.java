@@ -29,10 +29,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Sends one attempt of a call to one node. Calls about keys share one streaming session with each node, which costs
- * much less than single gRPC calls. Other calls are sent as single calls. Retries and routing are the caller's work. A
- * connection to a node is opened for the first call, and kept while the node responds on it. Thread-safe. Stages
- * complete on a thread of the transport.
+ * Sends one attempt of a call to one node. Key operations share one streaming session with each node, which costs much
+ * less than unary gRPC calls. Other calls are unary. Retries and routing are the caller's responsibility. A connection
+ * to a node is opened for the first call, and kept while the node responds on it. Thread-safe. Stages complete on a
+ * transport thread.
  */
 public final class Transport implements AutoCloseable {
     private static final int MAX_INBOUND_BYTES = 16 * 1024 * 1024;
@@ -67,7 +67,7 @@ public final class Transport implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param pipelining false: calls about keys are sent as single calls too
+     * @param pipelining if false, key operations are also sent as unary calls
      * @param executor runs the handlers of responses, and sends the calls that arrive while others are in flight
      * @param timer its owner closes it after this transport
      */
@@ -82,7 +82,7 @@ public final class Transport implements AutoCloseable {
      * Sends a request.
      *
      * @param changes whether the call changes something, so that a lost reply leaves the outcome unknown
-     * @return fails with nothing but an {@link AittaException}, at the latest a little after {@code timeout}
+     * @return fails only with an {@link AittaException}, no later than shortly after {@code timeout}
      */
     public <Q, R> CompletionStage<R> call(
             Endpoint node, MethodDescriptor<Q, R> method, Q request, Duration timeout, boolean changes) {
@@ -101,7 +101,7 @@ public final class Transport implements AutoCloseable {
         return call;
     }
 
-    /** Tells within a second whether a node responds. Does not block, and never fails. */
+    /** Checks whether a node responds within a second. Does not block, and never fails. */
     public CompletionStage<Boolean> ping(Endpoint node) {
         return callAlone(node, HEALTH_CHECK, Empty.getDefaultInstance(), PING_TIMEOUT, false)
                 .handle((response, failure) -> failure == null || failure instanceof AittaException.Rejected);
@@ -149,8 +149,8 @@ public final class Transport implements AutoCloseable {
     }
 
     /**
-     * Opens a server stream, which stays open until it is cancelled or the node closes it. It uses other connections
-     * than calls do. The node sends only as many responses as {@link ClientCall#request} allows. After
+     * Opens a server stream, which stays open until it is cancelled or the node closes it. Streams and calls use
+     * separate connections. The node sends only as many responses as {@link ClientCall#request} allows. After
      * {@link ClientCall#cancel}, the observer may still get responses, or the end.
      */
     public <Q, R> ClientCall<Q, R> open(
@@ -242,7 +242,7 @@ public final class Transport implements AutoCloseable {
     }
 
     private void sweep() {
-        // This comes first. A call that arrives later schedules a sweep itself, and this sweep finds the others.
+        // Clear the flag first: later calls then schedule their own sweep, and this sweep covers the earlier ones.
         sweeping.set(false);
         if (sweepAll()) {
             sweepLater();
@@ -273,7 +273,7 @@ public final class Transport implements AutoCloseable {
         eventLoops.shutdown();
     }
 
-    /** Receives the responses. Methods are called on a thread of the transport, one at a time, {@code ended} last. */
+    /** Receives the responses. Methods are called on a transport thread, one at a time, {@code ended} last. */
     public interface StreamObserver<R> {
         void next(R result);
 
@@ -281,7 +281,7 @@ public final class Transport implements AutoCloseable {
         void ended(AittaException why);
     }
 
-    /** Notes whether a call was written to a connection. If not, the node cannot have executed it. */
+    /** Tracks whether a call was written to a connection. If not, the node cannot have executed it. */
     static final class SentTracker extends ClientStreamTracer.Factory {
         private final AtomicBoolean sent = new AtomicBoolean();
 

@@ -7,9 +7,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A unit of work of one thread, during which it wakes no other thread. A thread that is woken for the first result
- * takes the CPU, handles this one result, and sleeps again. If it is woken at the end of the round, it finds all
- * results together: one write to the disk, one message to each node, one response to each client.
+ * A unit of work during which a thread defers waking other threads. A thread woken for the first result would take the
+ * CPU, handle that one result and go back to sleep. Woken at the end of the round, it handles all results as a batch:
+ * one disk write, one message per node, one response per client.
  *
  * <p>Code in a round must not wait for the result of an action that it has deferred to the end of the round.
  */
@@ -84,7 +84,7 @@ public final class Round {
         try {
             action.run();
         } catch (RuntimeException e) {
-            // The other actions must still run, because their threads would sleep forever.
+            // Keep going, or the threads that the remaining actions wake would sleep forever.
             LOG.error("An action at the end of a round has failed", e);
         }
     }

@@ -16,15 +16,15 @@ import org.apache.pekko.dispatch.MonitorableThreadFactory;
 import org.apache.pekko.dispatch.ThreadPoolConfig;
 
 /**
- * A thread pool that works in {@link Round rounds}. A thread runs the waiting tasks in their order, and the tasks that
- * these create, until none is left. So a round grows with the load, and a single task waits for nothing. Thread-safe.
+ * A thread pool that works in {@link Round rounds}. A thread runs the waiting tasks in order, and the tasks that these
+ * create, until none is left. So a round grows with the load, and a lone task is not delayed. Thread-safe.
  */
 public final class RoundExecutor extends ThreadPoolExecutor {
-    /** After this time, a round begins no further task, so that the disk and the other nodes get their work. */
+    /** A round starts no more tasks after this long, which bounds the delay of disk writes and outgoing messages. */
     private static final long MAX_ROUND_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-    /** The number of threads that are in a round, or were asked to begin one. */
+    /** The number of threads that are in a round, or were asked to start one. */
     private final AtomicInteger working = new AtomicInteger();
 
     private final Runnable wake = this::wake;
@@ -35,7 +35,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
         super(threads, threads, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), factory, new DiscardPolicy());
     }
 
-    /** If the caller is in a round, no thread is woken before its end. */
+    /** If the caller is in a round, waking a worker is deferred until the round ends. */
     @Override
     public void execute(Runnable task) {
         if (isShutdown()) {
@@ -45,7 +45,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
         Round.atEnd(wake);
     }
 
-    /** Lets one more thread begin a round, if there is a task for it. */
+    /** Wakes one more worker, if there is a task for it. */
     private void wake() {
         for (int now = working.get(); now < getCorePoolSize() && !tasks.isEmpty(); now = working.get()) {
             if (working.compareAndSet(now, now + 1)) {
@@ -71,7 +71,7 @@ public final class RoundExecutor extends ThreadPoolExecutor {
         long end = System.nanoTime() + MAX_ROUND_NANOS;
         Runnable task;
         while (System.nanoTime() - end < 0 && (task = tasks.poll()) != null) {
-            // This task may take long, so another thread takes the next one.
+            // This task may be slow, so wake another thread for the next one.
             wake();
             task.run();
         }

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Finds the files that together hold a partition: a full one, then the incremental ones.
+ * Finds the files needed to restore a partition: a full backup, followed by incremental ones.
  *
  * @param manifests those of all backups in a directory, by ascending number
  */
@@ -24,7 +24,7 @@ record BackupChain(List<Manifest> manifests) {
     }
 
     /**
-     * Returns a file and those that it continues, in the order in which they must be applied. The first one is a full
+     * Returns a file and those that it builds on, in the order in which they must be applied. The first one is a full
      * backup.
      *
      * @throws Corrupt if a file is missing
@@ -40,7 +40,7 @@ record BackupChain(List<Manifest> manifests) {
         return links;
     }
 
-    /** Returns the file to which the changes of a link must be applied. */
+    /** Returns the base file of an incremental link. */
     private Link before(Link link) {
         return files(link.table().name(), link.table().epoch(), link.file().partition())
                 .filter(before -> before.number() == link.file().base()

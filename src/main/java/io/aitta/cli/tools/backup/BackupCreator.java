@@ -30,15 +30,15 @@ import java.util.stream.IntStream;
  * later log index. The backup therefore has every write that was acknowledged before {@link #run} was called.
  */
 public final class BackupCreator {
-    /** The number of partitions that are read at the same time. */
+    /** The number of partitions that are read concurrently. */
     public static final int PARALLEL = 4;
 
     /**
      * The options of a backup.
      *
-     * @param table the table to back up; empty: all tables
+     * @param table the table to back up; empty for all tables
      * @param full whether to copy all data, even if earlier backups exist
-     * @param resume whether to continue an interrupted backup, which then keeps its original start time. Otherwise an
+     * @param resume whether to resume an interrupted backup, which then keeps its original start time. Otherwise an
      *     interrupted backup is deleted
      */
     public record Options(Optional<String> table, boolean full, boolean resume) {
@@ -52,8 +52,8 @@ public final class BackupCreator {
     private final PartitionBackup copies;
 
     /**
-     * @param listener receives the progress, from any thread but never from two at the same time
-     * @param warnings receives a sentence about each problem after which the backup continues; called in the same way
+     * @param listener receives the progress, from any thread but never concurrently
+     * @param warnings receives a message for each non-fatal problem; called in the same way
      */
     public BackupCreator(
             BackupDirectory directory,
@@ -78,7 +78,9 @@ public final class BackupCreator {
         this.copies = new PartitionBackup(source, timeout, progress);
     }
 
-    /** Stops the backup soon. {@link #run} then throws, and the backup can be resumed. Any thread may call this. */
+    /**
+     * Asks the backup to stop. {@link #run} then throws, and the backup can be resumed. May be called from any thread.
+     */
     public void stop() {
         copies.stop();
     }
@@ -107,7 +109,7 @@ public final class BackupCreator {
     }
 
     private Begun begin() {
-        // The time is taken before anything is read, so that the backup has all writes acknowledged until then.
+        // Take the timestamp before reading, so that the backup includes every write acknowledged before it.
         long started = source.now().toEpochMilli();
         var topology = source.topology();
         var tables = topology.getTablesList().stream()
@@ -123,7 +125,7 @@ public final class BackupCreator {
         return new Begun(topology.getClusterId(), started, options.full(), tables);
     }
 
-    /** Returns whether a table belongs to users. The names of system tables begin with an underscore. */
+    /** Returns whether this is a user table. System table names start with an underscore. */
     private static boolean isOfUsers(Table table) {
         return !table.getName().startsWith("_");
     }

@@ -34,7 +34,7 @@ public record BackupDirectory(Path root) {
     private static final String MANIFEST = "manifest.json";
     private static final String BEGUN = "begun.json";
 
-    /** The data with which an interrupted backup can be resumed. The tables have no files yet. */
+    /** The metadata needed to resume an interrupted backup. Its tables list no files yet. */
     record Begun(String clusterId, long startedMillis, boolean full, List<TableBackup> tables) {}
 
     public BackupDirectory {
@@ -115,7 +115,7 @@ public record BackupDirectory(Path root) {
         return Integer.parseInt(partial.getFileName().toString().substring(0, 6));
     }
 
-    /** Turns a backup in progress, which has all of its files, into a complete one. */
+    /** Marks a backup as complete, once all of its files are written. */
     void complete(Path partial, Manifest manifest) throws IOException {
         ChecksummedJson.write(partial.resolve(MANIFEST), manifest);
         Path whole = path(manifest.number());
@@ -123,7 +123,7 @@ public record BackupDirectory(Path root) {
         Files.deleteIfExists(whole.resolve(BEGUN));
     }
 
-    /** Deletes a directory with everything in it. */
+    /** Deletes a directory recursively. */
     static void discard(Path directory) throws IOException {
         try (var files = Files.walk(directory)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {

@@ -1,6 +1,6 @@
 package io.aitta.cli.tools.backup;
 
-/** The request is not possible with these backups or this cluster. The message is one sentence for the user. */
+/** A backup or restore operation cannot be carried out. The message is one sentence for the user. */
 public class BackupException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -3,7 +3,7 @@ package io.aitta.cli.tools.backup;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import java.util.function.Consumer;
 
-/** The progress of a backup, added up over its threads. Thread-safe. */
+/** The progress of a backup, aggregated across its threads. Thread-safe. */
 public final class BackupProgress {
     /** @param events the keys and changes that were read, including those of failed attempts */
     public record State(int partitionsDone, int partitions, long events, long bytes) {}

@@ -17,21 +17,21 @@ import java.util.concurrent.TimeUnit;
 public interface BackupSource {
     Topology topology();
 
-    /** The cluster's time, to which the times of changes refer. This machine's clock may differ from it. */
+    /** The cluster time, which change timestamps are based on. The local clock may differ. */
     Instant now();
 
     /**
      * Starts to read a partition.
      *
-     * @param after only changes after this position are sent, if the node still has them; empty: all data
+     * @param after only changes after this position are sent, if the node still has them; empty for all data
      */
     Reading read(Table table, int partition, Optional<BackupPosition> after);
 
-    /** A partition that is being read. Used by one thread. */
+    /** A partition that is being read. Not thread-safe. */
     interface Reading extends AutoCloseable {
         /**
-         * Waits for the next record, at most for {@code timeout}. The last record has the field {@code end}. Do not call
-         * this after it.
+         * Waits up to {@code timeout} for the next record. Must not be called after the last record, which has
+         * {@code end} set.
          */
         BackupRecord next(Duration timeout);
 
@@ -40,7 +40,7 @@ public interface BackupSource {
     }
 
     /**
-     * Reads with a client, which the caller closes.
+     * Returns a source backed by a client, which the caller must close.
      *
      * @param deadline the deadline of each call for the topology
      */

@@ -7,12 +7,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Verifies the checksums of all backups, and that the earlier backups that they need exist. Used by one thread. */
+/** Verifies the checksums of all backups, and that their base backups exist. Not thread-safe. */
 public final class BackupVerifier {
     /**
      * The result of the check.
      *
-     * @param problems one sentence for each problem; empty: nothing is corrupt or missing
+     * @param problems one sentence for each problem; empty if nothing is corrupt or missing
      */
     public record Report(int backups, int files, long bytes, List<String> problems) {}
 

@@ -13,9 +13,9 @@ import org.rocksdb.RocksDBException;
 
 /**
  * Computes the rows of a partition from a full backup and later incremental ones. If there are changes, it uses a
- * temporary database on the local disk, and so needs little memory. Used by one thread.
+ * temporary database on the local disk, and so needs little memory. Not thread-safe.
  *
- * @param untilMillis later changes are left out; in milliseconds since 1970
+ * @param untilMillis later changes are left out; in Unix milliseconds
  */
 record ChangeReplay(BackupDirectory directory, long untilMillis) {
     /** Receives the rows of a partition: first the fields of hashes, then the keys. */

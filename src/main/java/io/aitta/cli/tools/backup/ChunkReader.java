@@ -22,10 +22,10 @@ import java.util.zip.CRC32C;
 
 /**
  * Reads one partition's file, record by record. It verifies the checksum of each record before returning it, and at the
- * end that the file is complete. It throws {@link Corrupt} if anything is wrong. Used by one thread.
+ * end that the file is complete. It throws {@link Corrupt} if anything is wrong. Not thread-safe.
  */
 final class ChunkReader implements AutoCloseable {
-    /** The maximum size of a record. Real ones have about 256 KiB, or one log entry. */
+    /** The maximum record size. A typical record holds about 256 KiB, or one log entry. */
     private static final int MAX_RECORD_BYTES = 64 << 20;
 
     private final Path file;
@@ -86,7 +86,7 @@ final class ChunkReader implements AutoCloseable {
         }
     }
 
-    /** The next events, perhaps none; null after the last ones. */
+    /** Returns the next batch of events, which may be empty; null at the end of the file. */
     List<Event> next() throws IOException {
         if (end != null) {
             return null;

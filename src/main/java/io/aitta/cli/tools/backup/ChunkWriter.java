@@ -15,8 +15,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 
 /**
- * Writes one partition's file: 8 bytes that identify the format, then records. Before each record come its length and its
- * CRC32C, each with 4 bytes, big endian. The file gets its name when it is complete and fsynced. Used by one thread.
+ * Writes one partition's file: an 8-byte magic number, followed by records. Each record is prefixed with its length and
+ * CRC32C (4 bytes each, big-endian). The file gets its final name once it is complete and fsynced. Not thread-safe.
  */
 final class ChunkWriter implements AutoCloseable {
     static final byte[] MAGIC = "AITTABK1".getBytes(StandardCharsets.US_ASCII);
@@ -64,7 +64,7 @@ final class ChunkWriter implements AutoCloseable {
     /**
      * Completes the file after its last record.
      *
-     * @param base the number of the backup that the changes continue, if there are only changes
+     * @param base the number of the base backup, if the file is incremental
      */
     PartitionFile finish(BackupBegin begin, int base, BackupEnd end) throws IOException {
         out.force(true);

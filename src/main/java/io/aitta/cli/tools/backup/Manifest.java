@@ -13,12 +13,12 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * The content of one backup. It is written last: a backup without it is incomplete.
+ * Describes one backup. It is written last: a backup without it is incomplete.
  *
- * @param number from 1
+ * @param number the backup's number, starting at 1
  * @param clusterId the cluster that was backed up
- * @param startedMillis when the backup began, in milliseconds since 1970, by the cluster's clock. The backup
- *     has all writes that were acknowledged before that time
+ * @param startedMillis when the backup started, in Unix milliseconds, by the cluster's clock. The backup has all writes
+ *     that were acknowledged before that time
  * @param completedMillis when the backup was complete, by the same clock
  */
 public record Manifest(
@@ -53,7 +53,7 @@ public record Manifest(
      * A table in a backup.
      *
      * @param epoch the epoch in which the table was created
-     * @param files one for each partition, in their order
+     * @param files one for each partition, in order
      */
     public record TableBackup(
             String name, long epoch, int partitions, int replicas, Options options, List<PartitionFile> files) {
@@ -89,8 +89,8 @@ public record Manifest(
     /**
      * A table's options.
      *
-     * @param defaultTimeToLiveMillis 0: values never expire
-     * @param maxValueBytes 0: only the cluster's limit applies
+     * @param defaultTimeToLiveMillis 0 if values never expire
+     * @param maxValueBytes 0 if only the cluster's limit applies
      */
     public record Options(long defaultTimeToLiveMillis, String defaultReadConsistency, int maxValueBytes) {
         static Options of(TableOptions options) {
@@ -113,11 +113,11 @@ public record Manifest(
     /**
      * The file of one partition.
      *
-     * @param base the number of the backup that the changes continue; 0: the file is a full backup
-     * @param afterIndex the log index after which the changes begin
+     * @param base the number of the base backup; 0 if the file is a full backup
+     * @param afterIndex the log index after which the changes start
      * @param index the log index at which the file ends
      * @param term the term of that entry
-     * @param timestampMillis the time of the newest write, on the primary's clock; 0: there was none
+     * @param timestampMillis the time of the newest write, on the primary's clock; 0 if there was none
      * @param events changes if there is a base, otherwise keys
      * @param bytes the size of the file
      * @param crc32c in hexadecimal
@@ -135,7 +135,7 @@ public record Manifest(
         /**
          * Describes a file.
          *
-         * @param base the number of the backup that the changes continue, if there are only changes
+         * @param base the number of the base backup, if the file is incremental
          * @param whole the checksum of the whole file
          */
         static PartitionFile of(BackupBegin begin, int base, BackupEnd end, long bytes, CRC32C whole) {
@@ -151,7 +151,7 @@ public record Manifest(
                     Long.toHexString(whole.getValue()));
         }
 
-        /** Whether the file has all data of the partition, not only changes. */
+        /** Whether this is a full rather than an incremental backup of the partition. */
         public boolean holdsAllData() {
             return base == 0;
         }

@@ -18,10 +18,7 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Copies partitions into files. If reading fails and a retry can help, it reads the partition again from the beginning.
- * Thread-safe.
- */
+/** Copies partitions into files. After a retryable failure, it rereads the partition from the start. Thread-safe. */
 final class PartitionBackup {
     /**
      * @param silence the time after which a read from a silent node is aborted
@@ -34,7 +31,7 @@ final class PartitionBackup {
     }
 
     private static final long LONGEST_PAUSE_MILLIS = 2_000;
-    /** Rejection reasons after which a new attempt can succeed. */
+    /** The retryable rejection reasons. */
     private static final Set<ErrorReason> AGAIN = Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED);
     /** The maximum number of attempts to read a partition. */
     private static final int MAX_TRIES = 100;
@@ -54,7 +51,7 @@ final class PartitionBackup {
         stopped.countDown();
     }
 
-    /** @param base only the changes since this file are copied, if the cluster still has them; empty: all data */
+    /** @param base only the changes since this file are copied, if the cluster still has them; empty for all data */
     PartitionFile copy(Table table, int partition, Optional<Link> base, Path file) throws IOException {
         var after = base.map(link -> link.file().position(table.getCreatedEpoch()));
         var attempts = new Attempts();
@@ -100,7 +97,7 @@ final class PartitionBackup {
         return new BackupException("the backup was stopped; --resume continues it");
     }
 
-    /** The attempts to read a partition. Each record that arrives resets the time limit and the pauses. */
+    /** The retry state for one partition. Each received record resets the timeout and the backoff. */
     private final class Attempts {
         private long lastRecordNanos = System.nanoTime();
         private int retries;

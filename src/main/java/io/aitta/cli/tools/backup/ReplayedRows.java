@@ -12,7 +12,7 @@ import org.rocksdb.WriteOptions;
 
 /**
  * The rows of one partition in a temporary database, while changes are applied to them. Each field of a hash has a row
- * (see {@link FieldKey}). After these comes a row for each key, with its last event. Used by one thread.
+ * (see {@link FieldKey}). After these comes a row for each key, with its last event. Not thread-safe.
  */
 final class ReplayedRows implements AutoCloseable {
     private static final ByteString FIELD = ByteString.copyFrom(new byte[] {0});

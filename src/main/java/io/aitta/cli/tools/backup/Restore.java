@@ -27,12 +27,12 @@ public final class Restore {
     /**
      * The options of a restore.
      *
-     * @param table the table in the backup; empty: all tables
-     * @param as the new name of the table; only together with {@code table}; empty: the old name
-     * @param number the backup; empty: the newest, or the one that {@code untilMillis} needs
-     * @param untilMillis leaves out later changes; in ms since 1970, by the clocks of the cluster that was backed up;
-     *     empty: none
-     * @param partitions the number of partitions of new tables; empty: as in the backup
+     * @param table the table in the backup; empty for all tables
+     * @param as the new name of the table; only together with {@code table}; empty to keep the name
+     * @param number the backup; empty for the newest, or the one that {@code untilMillis} needs
+     * @param untilMillis leaves out later changes; in Unix milliseconds, by the clocks of the cluster that was backed
+     *     up; empty if none
+     * @param partitions the number of partitions of new tables; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
      */
     public record Options(
@@ -71,7 +71,7 @@ public final class Restore {
     private final RestoreTarget target;
     private final Options options;
     private final Consumer<State> listener;
-    /** {@link Long#MAX_VALUE}: all changes are restored. */
+    /** {@link Long#MAX_VALUE} to restore all changes. */
     private final long untilMillis;
 
     private RestoreWindow window;
@@ -88,7 +88,9 @@ public final class Restore {
         this.untilMillis = options.untilMillis().orElse(Long.MAX_VALUE);
     }
 
-    /** Stops the restore soon. {@link #run} then throws, and what was written remains. Any thread may call this. */
+    /**
+     * Asks the restore to stop. {@link #run} then throws, and what was written remains. May be called from any thread.
+     */
     public void stop() {
         stopped = true;
     }
@@ -189,7 +191,7 @@ public final class Restore {
             target.alter(plan.as(), table);
         }
         if (hasValueLimit(plan)) {
-            // The limit may have been lowered after larger values were written, so it is off until they are restored.
+            // The limit may have been lowered after larger values were written, so disable it until they are restored.
             target.alter(plan.as(), table.withoutMaxValueBytes());
         }
         if (existing.isPresent() && options.overwrite()) {

@@ -30,7 +30,7 @@ public interface RestoreTarget {
 
     boolean isEmpty(String table);
 
-    /** The cluster's time, by which keys expire. This machine's clock may differ from it. */
+    /** The cluster time, which governs key expiry. The local clock may differ. */
     Instant now();
 
     /** Returns the maximum number of replicas of a partition. */
@@ -39,13 +39,13 @@ public interface RestoreTarget {
     /** Creates a table with the options from the backup. */
     void create(String name, TableBackup like, int partitions, int replicas);
 
-    /** Gives a table the backup's options. */
+    /** Applies the options from the backup to a table. */
     void alter(String name, TableBackup like);
 
     /** Removes all keys. */
     void flush(String table);
 
-    /** @param timeToLive in milliseconds; empty: the key never expires */
+    /** @param timeToLive in milliseconds; empty if the key never expires */
     CompletionStage<?> set(String table, ByteString key, ByteString value, OptionalLong timeToLive);
 
     /** Sets fields of a hash. If the hash does not exist, it is created, and never expires. */
@@ -55,12 +55,12 @@ public interface RestoreTarget {
     CompletionStage<?> expireHash(String table, ByteString key, long timeToLiveMillis);
 
     /**
-     * Writes with a client, which the caller closes.
+     * A target backed by a client, which the caller must close.
      *
      * @param deadline the deadline of each call
      */
     record ClientTarget(AittaClient client, Duration deadline) implements RestoreTarget {
-        /** The deadline of calls that concern a whole table. They take longer if it has many partitions. */
+        /** The timeout for table-wide calls, which take longer with many partitions. */
         private static final Duration LONG = Duration.ofSeconds(60);
 
         @Override

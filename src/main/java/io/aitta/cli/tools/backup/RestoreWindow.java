@@ -10,9 +10,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Writes rows, a limited number at a time. Each key and each field occurs only once, so the order does not matter, and
- * a write with an unknown outcome can be repeated. Only the expiry time of a hash must wait until all of its fields are
- * written. Used by one thread.
+ * Writes rows with bounded concurrency. Each key and each field occurs only once, so the order does not matter, and a
+ * write with an unknown outcome can be retried. Only the expiry time of a hash must wait until all of its fields are
+ * written. Not thread-safe.
  */
 final class RestoreWindow {
     private static final int MAX_ROWS = 2_048;
@@ -24,7 +24,7 @@ final class RestoreWindow {
     private long rows;
     private long bytes;
     private long expired;
-    /** Whether fields of hashes were accepted that may not be written yet. */
+    /** Whether hash field writes may still be in flight. */
     private boolean fieldsTaken;
 
     /** @param clock the cluster's time */
@@ -90,7 +90,7 @@ final class RestoreWindow {
             var timeToLive = row.hasExpiresAtMillis() ? OptionalLong.of(left) : OptionalLong.empty();
             outcome = target.set(table, row.getKey(), row.getValue(), timeToLive);
         } else if (row.hasExpiresAtMillis()) {
-            // The fields of the hash are written already. If it has expired, it is removed after 1 ms.
+            // The hash's fields are already written, so an expired hash gets a TTL of 1 ms to remove it.
             outcome = target.expireHash(table, row.getKey(), Math.max(1, left));
         }
         return outcome.thenApply(done -> true);

@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /**
- * Runs a benchmark once. Its clients have no threads: they continue in the thread that delivers a response, and a timer
+ * Runs a benchmark once. Its clients have no threads: they run on the thread that delivers a response, and a timer
  * starts operations that are due later. {@link #run} blocks the calling thread; {@link #stop} may be called from any
  * thread.
  */
@@ -41,7 +41,7 @@ public final class Bench {
         this.keys = new KeySpace(plan.distribution(), plan.keys());
     }
 
-    /** Stops the run early: what was measured so far is the result. */
+    /** Stops the run early. The report covers what was measured so far. */
     public void stop() {
         stopped.countDown();
     }
@@ -62,7 +62,7 @@ public final class Bench {
         long begun = 0;
         boolean complete = false;
         while (!complete && failure.get() == null && stopped.getCount() > 0) {
-            // Once all writes have begun, this waits until all have completed.
+            // After the last write has started, acquire all permits to wait for completion.
             int wanted = begun < plan.keys() ? 1 : MAX_LOADING;
             if (capacity.tryAcquire(wanted, 1, TimeUnit.SECONDS)) {
                 complete = begun == plan.keys();

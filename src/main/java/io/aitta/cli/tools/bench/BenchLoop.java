@@ -6,8 +6,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * One client. It sends a batch of operations, and the next batch when all of the first have completed, but not before
- * it is due. It continues in the thread that delivers the last response.
+ * A simulated client. It sends a batch of operations once the previous batch has completed and the new one is due. It
+ * runs on the thread that delivers the last response.
  */
 final class BenchLoop {
     private final BenchPlan plan;
@@ -32,7 +32,9 @@ final class BenchLoop {
         this.timer = timer;
     }
 
-    /** Sends batches. This is a loop, because recursion would fill the stack when responses arrive immediately. */
+    /**
+     * Sends batches. Loops instead of recursing, which would overflow the stack when responses arrive synchronously.
+     */
     void next() {
         do {
             long now = System.nanoTime();
@@ -57,13 +59,13 @@ final class BenchLoop {
         }
     }
 
-    /** Returns when a batch is due. Clients take turns, so that operations are spread evenly over time. */
+    /** Returns when a batch is due. Clients are staggered, so that operations are spread evenly over time. */
     private long due(long batch) {
         double turns = (double) batch * plan.clients() + client;
         return span.begin() + (long) (turns * plan.batch() / plan.rate() * 1e9);
     }
 
-    /** Returns the number of operations that were due after the warm-up and before {@code now} but have not begun. */
+    /** Returns the number of operations that were due after the warm-up and before {@code now} but have not started. */
     long behind(long now) {
         if (plan.rate() == 0) {
             return 0;

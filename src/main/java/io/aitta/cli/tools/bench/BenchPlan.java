@@ -6,16 +6,16 @@ import java.time.Duration;
  * The settings of a benchmark. Each client sends a batch of operations together, and the next batch when all of them
  * have completed. At most {@code clients} times {@code batch} operations are therefore in flight.
  *
- * @param clients above 0
- * @param batch above 0
+ * @param clients must be positive
+ * @param batch must be positive
  * @param multi whether to send the reads and the writes of a batch as one request each
- * @param keys the number of keys at the beginning, above 0
+ * @param keys the number of keys at the beginning, which must be positive
  * @param valueBytes 0 or more; at least {@link #LEAST_VERIFIED_BYTES} with {@code verify}
  * @param warmUp the time before the measurement; 0 or more
- * @param rate operations per second of all clients together. Latencies then count from the time at which an operation
- *     is due, even if it begins later. 0: as fast as responses arrive
+ * @param rate operations per second across all clients. Latencies are then measured from the time at which an operation
+ *     is due, even if it starts later. 0 means unthrottled
  * @param verify whether to check the values that are read, and count missing keys as errors
- * @param drain how long to wait at the end for operations in flight, above 0
+ * @param drain how long to wait at the end for operations in flight, which must be positive
  */
 public record BenchPlan(
         Workload workload,

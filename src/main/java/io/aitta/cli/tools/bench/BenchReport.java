@@ -14,7 +14,7 @@ import org.HdrHistogram.Histogram;
  * @param errors the number of errors by operation and reason, such as {@code read NO_QUORUM}
  * @param missing reads of keys that did not exist
  * @param conflicts read-modify-writes that were retried after a concurrent write
- * @param behind operations that were due at the end but had not begun; 0 without a rate
+ * @param behind operations that were due at the end but had not started; 0 without a rate
  * @param timedOut operations still in flight after the last wait
  */
 public record BenchReport(
@@ -32,7 +32,7 @@ public record BenchReport(
         return errors.values().stream().mapToLong(Long::longValue).sum();
     }
 
-    /** In microseconds, to three digits. */
+    /** Latencies in microseconds, to three significant digits. */
     public record Latencies(long count, double mean, long p50, long p90, long p99, long p999, long p9999, long max) {
         static Latencies of(Histogram histogram) {
             return new Latencies(
@@ -48,7 +48,7 @@ public record BenchReport(
     }
 
     /**
-     * The progress, once a second.
+     * A progress report, issued once per second.
      *
      * @param seconds since the beginning of the phase
      * @param done operations, or loaded keys, in this phase

@@ -21,14 +21,14 @@ import java.util.concurrent.CompletionStage;
 public interface BenchStore {
     CompletionStage<Optional<VersionedValue>> get(ByteString key);
 
-    /** The stage's value does not matter. */
+    /** The result of the stage is ignored. */
     CompletionStage<?> set(ByteString key, ByteString value);
 
     /** @return whether the key had this version, so that it was written */
     CompletionStage<Boolean> setIfVersion(ByteString key, ByteString value, long version);
 
     /**
-     * Reads entries in the order of their partition, beginning at a key.
+     * Reads entries in the order of their partition, starting at a key.
      *
      * @return the number of entries that were read
      */
@@ -38,7 +38,7 @@ public interface BenchStore {
 
     CompletionStage<List<WriteOutcome>> multiSet(List<Map.Entry<ByteString, ByteString>> entries);
 
-    /** Uses {@code table}, with the deadline and the consistency that it has. */
+    /** Adapts {@code table}, keeping its deadline and consistency settings. */
     static BenchStore of(AittaTable table) {
         return new BenchStore() {
             @Override

@@ -29,7 +29,7 @@ public enum Distribution {
 
     /**
      * @param zipf a distribution with as many ranks as there are keys
-     * @param keys above 0
+     * @param keys must be positive
      * @return a key's number, from 0 to {@code keys - 1}
      */
     abstract long choose(Zipf zipf, long keys, RandomGenerator random);
@@ -38,7 +38,7 @@ public enum Distribution {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /** Spreads neighbouring numbers with the hash function FNV-1a, as YCSB does. */
+    /** Scatters consecutive numbers with the FNV-1a hash, as YCSB does. */
     static long scramble(long number) {
         long hash = 0xcbf29ce484222325L;
         for (int i = 0; i < Long.BYTES; i++) {

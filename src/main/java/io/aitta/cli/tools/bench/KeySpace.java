@@ -6,7 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 
 /**
- * Chooses keys by their numbers, which begin at 0. Inserts add more keys. An inserted key can be chosen when its insert
+ * Chooses keys by their numbers, which start at 0. Inserts add more keys. An inserted key can be chosen when its insert
  * and all earlier ones have completed. Thread-safe.
  */
 final class KeySpace {
@@ -19,7 +19,7 @@ final class KeySpace {
     private final Set<Long> respondedEarly = new HashSet<>();
     private final Set<Long> failed = new HashSet<>();
 
-    /** @param keys the number of existing keys, above 0 */
+    /** @param keys the number of existing keys, which must be positive */
     KeySpace(Distribution distribution, long keys) {
         this.distribution = distribution;
         this.next = new AtomicLong(keys);

@@ -24,7 +24,7 @@ final class LatencyStats {
     private final LongAdder succeeded = new LongAdder();
     /** Reads of keys that did not exist. */
     final LongAdder missing = new LongAdder();
-    /** Read-modify-writes that started again. */
+    /** The number of read-modify-write retries. */
     final LongAdder conflicts = new LongAdder();
 
     LatencyStats() {

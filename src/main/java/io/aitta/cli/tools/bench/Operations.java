@@ -24,7 +24,7 @@ final class Operations {
 
     private static final int TRIES_OF_READ_MODIFY_WRITE = 32;
 
-    /** Reasons of errors that only the benchmark itself can find. */
+    /** Error reasons that the benchmark detects itself. */
     private static final String WRONG_VALUE = "WRONG_VALUE";
 
     private static final String LOST = "LOST";
@@ -45,7 +45,7 @@ final class Operations {
     }
 
     /**
-     * Begins a batch of operations.
+     * Starts a batch of operations.
      *
      * @param due the {@link System#nanoTime} from which latencies count
      * @param responded runs after each response
@@ -61,7 +61,7 @@ final class Operations {
     }
 
     /**
-     * Begins one operation.
+     * Starts one operation.
      *
      * @param reads the reads that are sent as one request, if the plan says so
      * @param writes the writes that are sent as one request, if the plan says so
@@ -114,8 +114,7 @@ final class Operations {
                             return CompletableFuture.completedStage(null);
                         }
                         span.statsAt(due).conflicts.increment();
-                        // Wait longer after each conflict. Otherwise clients that write the same key would starve one
-                        // another.
+                        // Back off after each conflict, so that clients writing the same key do not starve one another.
                         int lost = TRIES_OF_READ_MODIFY_WRITE - tries + 1;
                         var later = CompletableFuture.delayedExecutor(
                                 ThreadLocalRandom.current().nextInt(lost), TimeUnit.MILLISECONDS);
@@ -127,7 +126,7 @@ final class Operations {
 
     // ---- many keys in one request
 
-    /** Gathers calls for one key each, and sends them as one request. Used by one thread. */
+    /** Collects single-key calls and sends them as one request. Not thread-safe. */
     private static final class Together<Q, A> {
         private final List<Q> calls = new ArrayList<>();
         private final List<CompletableFuture<A>> responses = new ArrayList<>();
@@ -171,7 +170,7 @@ final class Operations {
 
     // ---- results
 
-    /** Returns the error if the value that was read is wrong or missing; null if all is well. */
+    /** Returns the error if the value that was read is wrong or missing; otherwise null. */
     private String judge(long number, VersionedValue found, long due) {
         if (found == null) {
             span.statsAt(due).missing.increment();

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.util.SplittableRandom;
 
 /**
- * Makes keys and values. A value begins with the number of its key and a random number, which determine all other
- * bytes. Any reader can therefore detect a wrong value, also one from another run. Thread-safe.
+ * Generates keys and values. A value starts with the number of its key and a random number, which determine all other
+ * bytes. Any reader can therefore detect a wrong value, even one from another run. Thread-safe.
  */
 final class Payloads {
     /** The size of a value's header: the number of its key, and a random number. */
@@ -16,7 +16,10 @@ final class Payloads {
     private static final int STARTS = 1 << 16;
 
     private final int valueBytes;
-    /** Random bytes from which values are cut. The pool grows when a longer value is read, and keeps its beginning. */
+    /**
+     * Random bytes that values are sliced from. The pool grows when a longer value is read; existing bytes never
+     * change.
+     */
     private volatile byte[] pool;
 
     /** @param valueBytes 0 or more; values that can be checked have at least {@link #HEADER_BYTES} */
@@ -34,7 +37,7 @@ final class Payloads {
         return bytes.array();
     }
 
-    /** Returns the key with this number. As in YCSB, keys with neighbouring numbers are not neighbours in the table. */
+    /** Returns the key with this number. As in YCSB, consecutive numbers do not map to adjacent keys. */
     static ByteString key(long number) {
         return ByteString.copyFromUtf8("user" + Long.toUnsignedString(Distribution.scramble(number)));
     }
@@ -51,7 +54,7 @@ final class Payloads {
                 : head.concat(UnsafeByteOperations.unsafeWrap(pool, start(stamp), valueBytes - header));
     }
 
-    /** Returns whether this or another run has written the value for this key. */
+    /** Returns whether the value was generated for this key, by this or another run. */
     boolean isOf(long number, ByteString value) {
         if (value.size() < HEADER_BYTES) {
             return false;

@@ -20,7 +20,7 @@ final class RunInterval {
         return begin;
     }
 
-    /** Stops the run early: no operation begins after this time. */
+    /** Stops the run early: no operation starts after this time. */
     void stop(long now) {
         end = now;
     }

@@ -2,7 +2,7 @@ package io.aitta.cli.tools.bench;
 
 /**
  * The mix of operations: the core workloads of YCSB, and two with only one kind of operation. The numbers are the
- * percentages of the {@link Kind}s, in their order. The comments name the use that YCSB gives as an example.
+ * percentages of the {@link Kind}s, in order. Each constant's comment gives YCSB's example application.
  */
 public enum Workload {
     /** Session store. */
@@ -22,7 +22,7 @@ public enum Workload {
 
     private final String description;
     private final Distribution distribution;
-    /** For each {@link Kind}, its percentage plus those of the kinds before it. */
+    /** The cumulative percentages, by {@link Kind}. */
     private final int[] below = new int[Kind.values().length];
 
     private final boolean reading;
@@ -46,7 +46,7 @@ public enum Workload {
         UPDATE,
         /** Writes a key that did not exist. */
         INSERT,
-        /** Reads some entries, beginning at a key. */
+        /** Reads some entries, starting at a key. */
         SCAN,
         /** Read-modify-write with compare-and-set, retried on a conflict. */
         READ_MODIFY_WRITE;

@@ -11,7 +11,7 @@ import java.util.random.RandomGenerator;
  */
 final class Zipf {
     private static final double EXPONENT = 0.99;
-    /** Below this value, the first terms of a series are more exact than the function. */
+    /** Below this value, a series expansion is more accurate than evaluating the function directly. */
     private static final double SMALL = 1e-8;
 
     private static final double S = 2 - integralInverse(integral(2.5) - height(2));
@@ -20,7 +20,7 @@ final class Zipf {
     private final long ranks;
     private final double integralOfAll;
 
-    /** @param ranks above 0 */
+    /** @param ranks must be positive */
     Zipf(long ranks) {
         if (ranks < 1) {
             throw new IllegalArgumentException("there must be at least 1 rank, not " + ranks);

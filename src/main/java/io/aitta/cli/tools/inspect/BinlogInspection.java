@@ -26,7 +26,7 @@ import java.util.function.BiConsumer;
  * watches and for replicas that lag behind, are only decoded.
  */
 final class BinlogInspection {
-    /** The number of Pekko's serializer for byte arrays, which writes all rows. */
+    /** The id of Pekko's byte array serializer, which is used for all rows. */
     private static final int BYTE_ARRAYS = 4;
 
     private static final int MAX_PROBLEMS = 100;
@@ -38,7 +38,7 @@ final class BinlogInspection {
     private final List<Defect> problems = new ArrayList<>();
 
     private BinlogState state = new BinlogState();
-    /** True until a row that is needed is missing or corrupt. After that, {@link #state} is not updated any more. */
+    /** Cleared when a required row is missing or corrupt. From then on, {@link #state} is no longer updated. */
     private boolean isFollowed = true;
 
     private long rows;
@@ -72,8 +72,8 @@ final class BinlogInspection {
     /**
      * Checks a binlog. It never fails: whatever cannot be read is reported as a problem.
      *
-     * @param applyState the entry that the store has applied last; empty: not known
-     * @param observer receives every row that can be decoded, in their order
+     * @param applyState the entry that the store has applied last; empty if not known
+     * @param observer receives every row that can be decoded, in order
      */
     static BinlogReport of(
             OfflineBinlog binlog,
@@ -121,7 +121,7 @@ final class BinlogInspection {
 
     // ---- rows ---------------------------------------------------------------------------------------------------
 
-    /** @return the row of the checkpoint; 0: there is none */
+    /** @return the row of the checkpoint; 0 if there is none */
     private long begin() {
         var checkpoint = binlog.checkpoint(replica);
         if (checkpoint.isEmpty()) {

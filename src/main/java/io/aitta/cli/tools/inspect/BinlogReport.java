@@ -7,14 +7,14 @@ import java.util.List;
  *
  * @param replica its persistence id: node and partition
  * @param partition such as {@code users@3/0}
- * @param firstRow the first row that exists; 0: none
- * @param checkpointRow the row of the newest checkpoint; 0: none
- * @param logBase the log begins after this entry
+ * @param firstRow the first row that exists; 0 if none
+ * @param checkpointRow the row of the newest checkpoint; 0 if none
+ * @param logBase the log starts after this entry
  * @param logLast the last entry of the log
  * @param checkpoint the store is known to have all entries up to this one on disk
- * @param applied the last entry that the store has applied; -1: not known
- * @param problems the corruption that was found. If there is any, the values about the log may be those before the
- *     first problem
+ * @param applied the last entry that the store has applied; -1 if not known
+ * @param problems the corruption that was found. If there is any, the log fields may reflect the state before the first
+ *     problem
  */
 public record BinlogReport(
         String replica,

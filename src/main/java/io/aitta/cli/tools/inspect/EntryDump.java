@@ -16,7 +16,7 @@ import java.util.List;
 /**
  * A log entry, or another row of a binlog, in human-readable form. It has the sizes of values instead of the values.
  *
- * @param index the log index; 0: the row does not concern an entry
+ * @param index the log index; 0 if the row does not concern an entry
  * @param kind noop, data, membership, bootstrap, ballot, vote lost, checkpoint, retention or snapshot
  * @param what one line for each change, or one line with the details
  */

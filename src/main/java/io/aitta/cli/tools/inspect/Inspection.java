@@ -24,7 +24,7 @@ public final class Inspection {
     /**
      * Checks the binlogs of a stopped node.
      *
-     * @param wanted table and number of a partition, such as {@code users/0}; empty: all partitions
+     * @param wanted table and number of a partition, such as {@code users/0}; empty for all partitions
      * @param entries receives every entry of these partitions, in the order of their rows
      * @throws InspectionException if the directory has no binlog
      */

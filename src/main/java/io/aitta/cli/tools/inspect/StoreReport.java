@@ -11,7 +11,7 @@ public record StoreReport(List<Replica> replicas, List<Defect> problems, long pr
     /**
      * One replica, with its number of rows of each kind.
      *
-     * @param applied the last log index that the replica has applied; -1: it cannot be read
+     * @param applied the last log index that the replica has applied; -1 if it cannot be read
      */
     public record Replica(
             String partition,

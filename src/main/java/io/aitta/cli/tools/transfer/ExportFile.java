@@ -12,14 +12,14 @@ import java.util.Optional;
 
 /**
  * The destination of an export. For a file, a {@link Sidecar} stores the position from which the export can be resumed.
- * Resuming cuts off everything after this position, because it may end with half a row.
+ * Resuming truncates the file to that position, because it may end in a partial row.
  */
 public final class ExportFile implements AutoCloseable {
     /**
      * A position from which an export can be resumed.
      *
      * @param what see {@link #begin}
-     * @param cursor the scan cursor from which to continue; empty: from the beginning of the table
+     * @param cursor the scan cursor from which to continue; empty to start from the beginning of the table
      */
     record Progress(String what, long rows, long offset, byte[] cursor) {}
 
@@ -54,13 +54,13 @@ public final class ExportFile implements AutoCloseable {
     }
 
     /**
-     * Begins a new file, and overwrites an existing one.
+     * Starts a new file, and overwrites an existing one.
      *
-     * @param what the exported rows and their format, in words. An export can only be resumed with the same text
+     * @param what describes the exported rows and their format. An export can only be resumed with the same description
      */
     public static ExportFile begin(Path file, String what) throws IOException {
         var start = new Progress(what, 0, 0, new byte[0]);
-        // The sidecar comes first, so that a file without one is always complete.
+        // Write the sidecar first, so that a file without one is always complete.
         sidecar(file).write(start);
         return new ExportFile(
                 FileChannel.open(
@@ -106,7 +106,7 @@ public final class ExportFile implements AutoCloseable {
         return new Sidecar<>(sidecarOf(file), Progress.class);
     }
 
-    /** The scan cursor from which to continue; empty: from the beginning of the table. */
+    /** The scan cursor from which to continue; empty to start from the beginning of the table. */
     ByteString cursor() {
         return ByteString.copyFrom(start.cursor());
     }
@@ -129,7 +129,7 @@ public final class ExportFile implements AutoCloseable {
     /** Stores the current position, so that the export can be resumed from it. */
     void saveProgress(long rows, ByteString cursor) throws IOException {
         if (sidecar != null) {
-            // The data first: after a power failure, the sidecar must not claim more than the file has.
+            // Fsync the data first, so that the sidecar never points past it after a power failure.
             file.force(false);
             sidecar.write(new Progress(start.what(), rows, offset, cursor.toByteArray()));
         }

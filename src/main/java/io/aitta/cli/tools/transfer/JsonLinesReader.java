@@ -12,8 +12,8 @@ import java.util.Map;
 /** Reads one JSON object from each line. Blank lines and unknown fields are ignored. */
 final class JsonLinesReader implements RowReader {
     /**
-     * The maximum length of a line. The largest value in base64 is shorter. Without this limit, a file without newlines
-     * would fill the memory.
+     * The maximum line length, enough for the largest value in base64. Without a limit, a file with no newlines could
+     * exhaust the heap.
      */
     private static final int MAX_CHARACTERS = 64 << 20;
 

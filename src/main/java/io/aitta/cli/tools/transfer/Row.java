@@ -10,7 +10,7 @@ import java.util.function.UnaryOperator;
  * A key with its value.
  *
  * @param key at least one byte
- * @param remainingMillis the rest of its time to live, above 0; empty: it never expires
+ * @param remainingMillis the remaining time to live, which must be positive; empty if it never expires
  */
 public record Row(ByteString key, ByteString value, OptionalLong remainingMillis) {
     static final String UTF_8 = "utf-8";
@@ -31,7 +31,7 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
     }
 
     /**
-     * Makes a row from the fields in a file.
+     * Creates a row from the fields in a file.
      *
      * @param field returns the text of a column; null if the row does not have it
      * @throws BadRow if a field is invalid
@@ -68,7 +68,7 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
         }
     }
 
-    /** @param remaining null or empty: the key never expires */
+    /** @param remaining null or empty if the key never expires */
     private static OptionalLong millis(String remaining) {
         if (remaining == null || remaining.isEmpty()) {
             return OptionalLong.empty();
@@ -79,7 +79,7 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
                 return OptionalLong.of(millis);
             }
         } catch (NumberFormatException e) {
-            // Reported below, as are numbers that are not above zero.
+            // Reported below, together with non-positive numbers.
         }
         throw new BadRow("remaining_millis is a whole number above 0, not '" + remaining + "'");
     }

@@ -18,8 +18,8 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * The formats of rows in a file, which is in UTF-8. Bytes that are not valid UTF-8 are in base64, and another field
- * says so.
+ * The supported file formats, both in UTF-8. Data that is not valid UTF-8 is base64-encoded, as indicated by an
+ * encoding field.
  *
  * <pre>
  * {"key":"a","value":"1","encoding":"utf-8"}
@@ -99,7 +99,7 @@ public enum RowFormat {
             .configure(StreamWriteFeature.AUTO_CLOSE_TARGET, false)
             .build();
     /**
-     * Quotes every field. Otherwise the library would not quote a field that begins with a carriage return, and would
+     * Quotes every field. Otherwise the library would not quote a field that starts with a carriage return, and would
      * lose that when reading.
      */
     static final CsvFactory CSV_FACTORY = CsvFactory.builder()
@@ -112,10 +112,10 @@ public enum RowFormat {
             .build()
             .withLineSeparator("\n");
 
-    /** The beginning of a file. */
+    /** Returns the file header. */
     abstract byte[] header();
 
-    /** Appends a row and the end of its line. */
+    /** Appends a row and its line terminator. */
     abstract void write(Row row, ByteArrayOutputStream out) throws IOException;
 
     abstract RowReader read(InputStream in) throws IOException;
@@ -127,9 +127,7 @@ public enum RowFormat {
                 .findFirst();
     }
 
-    /**
-     * Returns the format for the end of a file's name: {@code .jsonl}, {@code .ndjson}, {@code .json}, {@code .csv}.
-     */
+    /** Returns the format for a file extension: {@code .jsonl}, {@code .ndjson}, {@code .json}, {@code .csv}. */
     public static Optional<RowFormat> ofFile(String file) {
         String name = file.toLowerCase(Locale.ROOT);
         if (name.endsWith(".csv")) {

@@ -2,7 +2,7 @@ package io.aitta.cli.tools.transfer;
 
 import java.io.IOException;
 
-/** Reads rows, one at a time. Used by one thread. */
+/** Reads rows, one at a time. Not thread-safe. */
 interface RowReader {
     /**
      * Returns the next row; null at the end.
@@ -12,6 +12,6 @@ interface RowReader {
      */
     Row next() throws IOException;
 
-    /** The line at which the last row began, from 1. */
+    /** The one-based line number at which the last row started. */
     long line();
 }

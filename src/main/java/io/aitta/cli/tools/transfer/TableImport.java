@@ -14,9 +14,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
 /**
- * Writes the rows of a file into a table, a limited number at a time. Rows with the same key are written one after the
- * other, so that the last one stays. If the outcome of a write is unknown, it is repeated, which does no harm. Only
- * {@link #stop} may be called from other threads.
+ * Imports the rows of a file into a table with bounded concurrency. Rows with the same key are written sequentially, so
+ * the last one wins. Writes with an unknown outcome are retried, which is harmless. Only {@link #stop} may be called
+ * from other threads.
  */
 public final class TableImport {
     private static final int MAX_ROWS = 512;
@@ -33,7 +33,7 @@ public final class TableImport {
     /**
      * A row that could not be imported.
      *
-     * @param line where it begins, from 1
+     * @param line where it starts (one-based)
      * @param problem what is wrong with it
      * @param failure the error of the cluster; empty if the row was not sent to it
      */
@@ -71,7 +71,7 @@ public final class TableImport {
 
     /**
      * @param skipping whether to continue after a row that cannot be imported
-     * @param sidecar the file in which to store the progress; empty: none
+     * @param sidecar the file in which to store the progress; empty if none
      * @param what the name of the table; an import can only be resumed into the same one
      * @param failures receives each row that cannot be imported, in the order of the file
      * @param listener receives the number of processed rows, about once a second
@@ -91,7 +91,9 @@ public final class TableImport {
         this.listener = listener;
     }
 
-    /** Returns the path of the sidecar for the import of a file. An export of the same file has another sidecar. */
+    /**
+     * Returns the path of the sidecar for the import of a file. An export of the same file uses a different sidecar.
+     */
     public static Path sidecarOf(Path file) {
         return file.resolveSibling(file.getFileName() + ".import.progress");
     }

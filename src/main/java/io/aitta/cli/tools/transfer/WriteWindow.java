@@ -13,11 +13,10 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
- * Writes that are in flight, a limited number at a time. Their results are delivered in the order in which the writes
- * began. A write that fails is sent again if that can help, even if its outcome is unknown, so it must be idempotent.
- * Used by one thread.
+ * A bounded window of in-flight writes. Results are delivered in submission order. Writes are retried after retryable
+ * failures, including unknown outcomes, so they must be idempotent. Not thread-safe.
  *
- * <p>An interrupt aborts the wait with {@link OutcomeUnknown}. The writes in flight are then forgotten.
+ * <p>An interrupt aborts the wait with {@link OutcomeUnknown}. The writes in flight are then abandoned.
  *
  * @param <T> the result of a write
  */
@@ -46,7 +45,7 @@ public final class WriteWindow<T> {
     }
 
     /**
-     * Begins a write when the window has capacity.
+     * Starts a write when the window has capacity.
      *
      * @param bytes the size of what is written
      * @param then receives the result, or null and the error of the last attempt
@@ -58,7 +57,7 @@ public final class WriteWindow<T> {
     }
 
     /**
-     * Begins a write, and sends it again at once if it fails and that can help. Any thread may call this.
+     * Starts a write, and retries it without delay after a retryable failure. May be called from any thread.
      *
      * @param tries the maximum number of attempts
      */
@@ -92,8 +91,8 @@ public final class WriteWindow<T> {
     }
 
     /**
-     * Waits for the oldest write. Only this one is sent again after a failure, so that many failures at once do not
-     * become many more requests to nodes that are overloaded.
+     * Waits for the oldest write. Only this write is retried, so that a burst of failures does not cause a retry storm
+     * on overloaded nodes.
      */
     void settleFirst() {
         Pending<T> first = pending.remove();
@@ -122,7 +121,8 @@ public final class WriteWindow<T> {
                 return;
             }
             isInDoubt |= failure instanceof OutcomeUnknown;
-            // The client fails at once when its retry budget is used up. The first failure may be long ago.
+            // Back off here, because the client fails fast once its retry budget is exhausted. The first retry needs no
+            // delay, since that failure may be old.
             if (attempt > 1 && TOO_FAST.contains(failure.reason())) {
                 Thread.sleep(BACKOFF_MILLIS.delay(attempt - 2));
             }

@@ -11,7 +11,7 @@ import java.util.regex.Pattern;
 /**
  * Parses and formats the numbers in values.
  *
- * <p>A whole number is an optional '-' and decimal digits, in the range of a signed 64-bit number. Leading zeros are
+ * <p>An integer is an optional '-' and decimal digits, in the range of a signed 64-bit number. Leading zeros are
  * accepted, but never written. A '+', spaces and other characters are not accepted.
  *
  * <p>A decimal number may also have a point and an exponent, and is smaller than 10^{@value #MAX_WHOLE_DIGITS}. It is
@@ -22,21 +22,21 @@ public final class Decimal {
     static final int FRACTION_DIGITS = 17;
     static final int MAX_WHOLE_DIGITS = 308;
 
-    /** Limited, because the digits of a number are processed one by one. */
+    /** Bounds the cost of parsing, which works digit by digit. */
     private static final int MAX_TEXT_BYTES = 1024;
 
     private static final Pattern DECIMAL = Pattern.compile("[+-]?([0-9]++\\.?[0-9]*|\\.[0-9]+)([eE][+-]?[0-9]{1,9})?");
 
     private Decimal() {}
 
-    /** Empty if the text is not a whole number, or does not fit into 64 bits. */
+    /** Empty if the text is not an integer, or does not fit into 64 bits. */
     public static OptionalLong parse(ByteString text) {
         boolean negative = !text.isEmpty() && text.byteAt(0) == '-';
         int first = negative ? 1 : 0;
         if (first == text.size()) {
             return OptionalLong.empty();
         }
-        // This sums up the negative number, because there is one more negative number than positive ones.
+        // Accumulate negatively, because Long.MIN_VALUE has no positive counterpart.
         long sum = 0;
         for (int i = first; i < text.size(); i++) {
             int digit = text.byteAt(i) - '0';
@@ -52,10 +52,10 @@ public final class Decimal {
     }
 
     /**
-     * Adds to a whole number.
+     * Adds to an integer.
      *
      * @param current empty counts as 0
-     * @throws Rejected if it is not a whole number, or the sum does not fit into 64 bits
+     * @throws Rejected if it is not an integer, or the sum does not fit into 64 bits
      */
     public static long add(Optional<ByteString> current, long amount) throws Rejected {
         long number = 0;
@@ -67,7 +67,7 @@ public final class Decimal {
                                     + " to " + Long.MAX_VALUE));
         }
         long sum = number + amount;
-        // Both numbers have the same sign, and the sum has the other one.
+        // Overflow: both operands have the same sign, and the sum has the opposite sign.
         if (((number ^ sum) & (amount ^ sum)) < 0) {
             throw new Rejected(
                     ErrorReason.OVERFLOW,

@@ -21,7 +21,7 @@ public final class EffectsCodec {
     }
 
     /**
-     * Decodes without copying: keys and values are views of {@code entry}, which must not be changed any more.
+     * Decodes without copying: keys and values are views of {@code entry}, which must not be modified afterwards.
      *
      * @throws IllegalArgumentException if the bytes are not an entry, or have another record version
      */
@@ -40,7 +40,7 @@ public final class EffectsCodec {
         return effects;
     }
 
-    /** The changes of an entry that watchers see, without what only replicas need. */
+    /** The changes in an entry as watchers see them, without replica-internal data. */
     public static List<Change> forWatchers(Effects effects) {
         return effects.getChangesList().stream()
                 .filter(change -> change.getKind() != Change.Kind.KIND_UNSPECIFIED)

@@ -24,7 +24,7 @@ import java.util.List;
  * </ul>
  *
  * <p>The time is the newest timestamp in the log. So it does not go back when the next primary's clock is slightly
- * late, and an expired key does not return. A timestamp more than {@link #MAX_AHEAD_MILLIS} ahead of this primary's
+ * behind, and an expired key does not reappear. A timestamp more than {@link #MAX_AHEAD_MILLIS} ahead of this primary's
  * clock came from a wrong clock and is ignored.
  *
  * <p>Every write increases the revision by one, and a key's version is the revision of its last write. A transaction,
@@ -46,7 +46,7 @@ public final class Evaluator {
      * @param entry the data of the log entry: see {@link EffectsCodec}
      * @param outcomes a serialized {@code aitta.record.v1.Outcome} for each operation that was evaluated. These are the
      *     first operations, at least one; the others did not fit and have had no effect
-     * @param bugs what operations have thrown, for the caller to log. These operations were rejected
+     * @param bugs unexpected exceptions from operations, for the caller to log. These operations were rejected
      */
     public record Result(byte[] entry, List<byte[]> outcomes, List<RuntimeException> bugs) {}
 
@@ -82,11 +82,11 @@ public final class Evaluator {
     }
 
     /**
-     * Evaluates as many operations as fit into one log entry, which is pending from now on.
+     * Evaluates as many operations as fit into one log entry, which then becomes pending.
      *
-     * @param operations each a serialized {@code aitta.record.v1.Operation}, not to be changed afterwards
+     * @param operations each a serialized {@code aitta.record.v1.Operation}; must not be modified afterwards
      * @param nowMillis the primary's wall clock
-     * @param maxBytes the size of the entry, which only an entry with a single operation exceeds by much
+     * @param maxBytes the target entry size. Only a single large operation can exceed it significantly
      * @throws RowReader.Failure if the store cannot be read. The evaluator must then be discarded
      */
     public Result evaluate(List<byte[]> operations, long nowMillis, long maxBytes) {

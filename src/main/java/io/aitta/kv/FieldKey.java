@@ -19,7 +19,7 @@ public record FieldKey(ByteString key, ByteString name) {
         return prefixOf(key).concat(name);
     }
 
-    /** The common beginning of the row keys of all fields of a key. */
+    /** The row key prefix shared by all fields of a key. */
     public static ByteString prefixOf(ByteString key) {
         return boundOf(key).concat(END_OF_KEY);
     }

@@ -17,7 +17,7 @@ public record HashFields(RowReader rows, ByteString key) {
     /**
      * Visits fields in the order of their names, as unsigned bytes.
      *
-     * @param after begin after this name; null: begin with the first field
+     * @param after start after this name; null to start with the first field
      * @param visitor returns whether to continue
      */
     public void visit(ByteString after, Predicate<HashField> visitor) {

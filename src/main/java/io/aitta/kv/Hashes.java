@@ -33,7 +33,7 @@ public final class Hashes {
     /**
      * Sets fields, and returns how many of them are new.
      *
-     * @param fields at least one, each with a value. The last one of a name counts
+     * @param fields at least one, each with a value. If a name is repeated, the last value wins
      * @param timeToLiveMillis for a new hash; an existing one keeps its expiry time
      */
     public static long set(KeySpace keys, ByteString key, List<HashField> fields, long timeToLiveMillis)
@@ -49,7 +49,7 @@ public final class Hashes {
         return added;
     }
 
-    /** Deletes fields, and with the last one the key. Returns how many of them existed. */
+    /** Deletes fields, and the key itself if none remain. Returns how many of the fields existed. */
     public static long delete(KeySpace keys, ByteString key, List<ByteString> names) throws Rejected {
         long had = size(keys, key);
         var removed = new ArrayList<HashField>();

@@ -29,7 +29,7 @@ public final class KeySpace {
 
     private static final int SMALL_HASH_NAME_BYTES = 8 << 10;
 
-    /** Null in a view of one value. */
+    /** Null in a single-value view. */
     private final MeteredRows rows;
 
     private final long timestampMillis;
@@ -108,12 +108,12 @@ public final class KeySpace {
         return revision + 1;
     }
 
-    /** The time by which keys expire, in milliseconds since 1970. It stands still during an operation. */
+    /** The time used for expiry, in Unix milliseconds. It is constant during an operation. */
     public long nowMillis() {
         return timestampMillis;
     }
 
-    /** The expiry time of a value that is written now; 0: never, as for a time to live of 0. */
+    /** The expiry time of a value written now. A time to live of 0 yields 0, which means no expiry. */
     public long expiresAt(long timeToLiveMillis) {
         if (timeToLiveMillis == 0) {
             return 0;
@@ -177,8 +177,8 @@ public final class KeySpace {
     }
 
     /**
-     * Deletes a key. This counts as a write even if the key is missing. An expired row goes too, because a replica whose
-     * clock is behind would still read it.
+     * Deletes a key. This counts as a write even if the key is missing. An expired row is deleted too, because a
+     * replica whose clock is behind would still read it.
      */
     public void delete(ByteString key) {
         hasWritten = true;
@@ -231,7 +231,10 @@ public final class KeySpace {
         return Change.newBuilder().setKind(kind).setKey(key).setVersion(version());
     }
 
-    /** If the new value never expires, the old entry stays until it is due: a plain set does not always read it. */
+    /**
+     * Marks the old expiry index entry as stale. If the new value has no expiry, the entry is left until it is due,
+     * because a plain set does not always read the old value.
+     */
     private static Change.Builder replaceExpiry(StoredValue old, Change.Builder change) {
         boolean isStale = change.getExpiresAtMillis() != 0 && change.getExpiresAtMillis() != old.getExpiresAtMillis();
         return isStale ? change.setStaleExpiryMillis(old.getExpiresAtMillis()) : change;

@@ -6,15 +6,15 @@ import java.util.Comparator;
 /**
  * A range of keys, in the order of their bytes as unsigned numbers.
  *
- * @param from the beginning of the range, included; empty: no limit
- * @param to the end of the range, excluded; empty: no limit
+ * @param from the beginning of the range, included; empty means no limit
+ * @param to the end of the range, excluded; empty means no limit
  */
 public record KeySpan(ByteString from, ByteString to) {
     public static final KeySpan ALL = new KeySpan(ByteString.EMPTY, ByteString.EMPTY);
 
     private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
 
-    /** The keys that begin with {@code prefix}; all of them if it is empty. */
+    /** The keys that start with {@code prefix}; all of them if it is empty. */
     public static KeySpan ofPrefix(ByteString prefix) {
         return new KeySpan(prefix, afterPrefix(prefix));
     }
@@ -27,12 +27,12 @@ public record KeySpan(ByteString from, ByteString to) {
         return ORDER.compare(key, from) >= 0 && (to.isEmpty() || ORDER.compare(key, to) < 0);
     }
 
-    /** Whether no key can be in it. */
+    /** Whether the range cannot contain any key. */
     public boolean isEmpty() {
         return !to.isEmpty() && ORDER.compare(from, to) >= 0;
     }
 
-    /** The keys that are in both. */
+    /** The keys that are in both ranges. */
     public KeySpan intersection(KeySpan other) {
         ByteString later = ORDER.compare(from, other.from) >= 0 ? from : other.from;
         ByteString earlier = to.isEmpty() || !other.to.isEmpty() && ORDER.compare(other.to, to) < 0 ? other.to : to;

@@ -23,8 +23,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The writes of one key in the gRPC API, each a function from the client's request to its response without the header.
- * An expired key counts as missing.
+ * The single-key writes of the gRPC API. Each maps a request to its response, without the header. Expired keys are
+ * treated as missing.
  */
 record KeyWrites(KeySpace keys, TableSettings table) {
     SetResponse set(SetRequest request) throws Rejected {
@@ -99,7 +99,7 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         return SetFieldsResponse.newBuilder().setVersion(keys.version()).build();
     }
 
-    /** The time to live that a request names, or else the table's. */
+    /** The request's time to live if it has one, otherwise the table's default. */
     long timeToLive(boolean isNamed, long namedMillis) {
         return isNamed ? namedMillis : table.getDefaultTimeToLiveMillis();
     }

@@ -38,7 +38,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         return batch;
     }
 
-    /** Begins the next operation. */
+    /** Starts the next operation. */
     void savepoint() {
         batch.savepoint();
         readBytesAtSavepoint = readBytes;
@@ -68,7 +68,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         return readBytes + rowBytes >= SizeLimits.ENTRY_WORK;
     }
 
-    /** Whether the current operation is so far from its limits that it can afford optional work. */
+    /** Whether the current operation has enough budget left for optional work. */
     boolean hasHeadroom() {
         return readBytes - readBytesAtSavepoint < SizeLimits.OPERATION_READS / 4
                 && logBytes - logBytesAtSavepoint < SizeLimits.OPERATION_CHANGES / 4;

@@ -8,7 +8,7 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOperation;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
 
-/** Passes an operation to its function. */
+/** Dispatches an operation to its implementation. */
 final class OperationExecutor {
     private final KeySpace keys;
 
@@ -16,7 +16,9 @@ final class OperationExecutor {
         this.keys = keys;
     }
 
-    /** Runs an operation. If the outcome is a rejection, only a transaction may have written: roll it back. */
+    /**
+     * Runs an operation. The caller must roll back after a rejection, because a transaction may already have written.
+     */
     Outcome apply(Operation operation) {
         var outcome = Outcome.newBuilder();
         var writes = new KeyWrites(keys, operation.getTable());

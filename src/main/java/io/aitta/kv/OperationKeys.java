@@ -49,7 +49,7 @@ final class OperationKeys {
         if (operation.hasDeleteRange()) {
             add(crc, operation.getDeleteRange());
         } else if (operation.hasMarker()) {
-            // As a range, so that it differs from an operation on a key of this name.
+            // Checksummed as a range, to distinguish it from an operation on a key with the same bytes.
             add(
                     crc,
                     DeleteRangeOperation.newBuilder()
@@ -88,7 +88,7 @@ final class OperationKeys {
 
     private static void add(CRC32C crc, DeleteRangeOperation range) {
         add(crc, range.getFrom());
-        // Without the length, the end of one bound could be taken for the beginning of the other.
+        // Include the length, so that the boundary between the two bounds is unambiguous.
         crc.update(range.getFrom().size());
         add(crc, range.getTo());
     }

@@ -31,7 +31,7 @@ final class OperationValidator {
         return switch (operation.getKindCase()) {
             case TRANSACTION -> isComplete(operation.getTransaction());
             case SET, DELETE, APPEND, INCREMENT, EXPIRE, PERSIST -> hasKey;
-            // A range without limits has all keys.
+            // An unbounded range is valid and covers all keys.
             case DELETE_RANGE -> true;
             case REMOVE_EXPIRED -> isComplete(operation.getRemoveExpired());
             case REDIS -> DataCommands.isComplete(operation.getRedis());

@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Encodes writes of clients. The bytes are made once, here, and travel unchanged to the primary's
- * {@link Evaluator}. The caller checks the sizes.
+ * Encodes client writes. An operation is serialized once, here, and reaches the primary's {@link Evaluator} unchanged.
+ * The caller validates sizes.
  *
  * <p>{@code session} is null for an operation that is not protected against being applied twice. A stamp names one
  * operation: the operations of a request with many keys need stamps that differ in {@code item}.
@@ -32,7 +32,7 @@ public final class Operations {
         return set(key, value, 0, session);
     }
 
-    /** @param timeToLiveMillis counts from the timestamp of the operation's batch; 0: the value never expires */
+    /** @param timeToLiveMillis counts from the timestamp of the operation's batch; 0 if the value never expires */
     public static byte[] set(ByteString key, ByteString value, long timeToLiveMillis, SessionStamp session) {
         var set = SetRequest.newBuilder().setKey(key).setValue(value);
         if (timeToLiveMillis != 0) {
@@ -61,7 +61,7 @@ public final class Operations {
     }
 
     /**
-     * Removes expired keys, the oldest expiry first. Applying it twice does no harm, so it has no session.
+     * Removes expired keys, the oldest expiry first. It is safe to apply twice, so it needs no session.
      *
      * @param limit maximum number of entries of the expiry index to check, 1 to
      *     {@link OperationValidator#MAX_LOOKED_AT}
@@ -88,8 +88,7 @@ public final class Operations {
     }
 
     /**
-     * Makes comparisons, and then does one of two lists of writes, all of them or none. All keys must belong to one
-     * partition.
+     * Evaluates the comparisons, then atomically applies one of two lists of writes. All keys must be in one partition.
      */
     public static byte[] transaction(TransactionRequest transaction, SessionStamp session) {
         return encode(Operation.newBuilder().setTransaction(transaction), session);

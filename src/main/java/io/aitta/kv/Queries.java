@@ -10,7 +10,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 
-/** Serves reads on any replica. A Redis command runs as on the primary, but over a view that cannot be written. */
+/** Serves reads on any replica. A Redis command runs as on the primary, but over a read-only view. */
 public final class Queries {
     private Queries() {}
 
@@ -61,7 +61,7 @@ public final class Queries {
         } catch (RowReader.Failure failure) {
             throw failure;
         } catch (RuntimeException bug) {
-            // It must not stop the replica. The node that has received the command logs the error.
+            // A bug in a command must not stop the replica. The node that received the command logs the error.
             return Replies.error(ErrorReason.INTERNAL, "the command failed: " + bug);
         }
     }

@@ -30,7 +30,7 @@ public final class Rejected extends Exception {
         return reason;
     }
 
-    /** The same rejection, with the name of the part in which it happened. */
+    /** Returns this rejection, annotated with the part of the request that caused it. */
     Rejected in(String part) {
         return new Rejected(reason, part + ": " + getMessage());
     }

@@ -7,7 +7,7 @@ import java.util.function.BiPredicate;
 
 /**
  * Reads the rows of one partition. Rows are sorted by their keys, as unsigned bytes; {@link RowLayout} says what they
- * mean. Keys and rows that are passed or returned must not be changed. Every method may throw {@link Failure}.
+ * mean. Keys and rows that are passed or returned must not be modified. Every method may throw {@link Failure}.
  */
 public interface RowReader {
 

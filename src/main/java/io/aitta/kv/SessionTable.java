@@ -39,13 +39,13 @@ import java.util.TreeSet;
  *       client acknowledges. Capacity is reserved for the first unacknowledged sequence, because the client cannot
  *       acknowledge later ones before it.
  *   <li>A session was not used for {@link #MAX_UNUSED_MILLIS}, or there are too many sessions, outcomes or bytes of
- *       them: the session that was unused for longest is removed with its watermark. Then the <em>floor</em> rises
- *       above the time at which that session began, and an unknown session that began below the floor is rejected,
- *       because it may be a forgotten one. Sequence numbers cannot show this: they are spread over partitions, so the
- *       first sequence of a new client in a partition may be 1000. Only start times are compared with one another, so
- *       the promise needs no clock to be right. Clients get their start time from a node. One that is above the floor
- *       and more than {@link #MAX_AHEAD_MILLIS} in the future is rejected, because it could raise the floor for all
- *       clients. Both rejections name a start time that is accepted.
+ *       them: the least recently used session is evicted with its watermark. Then the <em>floor</em> rises above the
+ *       time at which that session started, and an unknown session that started below the floor is rejected, because it
+ *       may be a forgotten one. Sequence numbers cannot show this: they are spread over partitions, so the first
+ *       sequence of a new client in a partition may be 1000. Only start times are compared with one another, so the
+ *       guarantee does not depend on accurate clocks. Clients get their start time from a node. One that is above the
+ *       floor and more than {@link #MAX_AHEAD_MILLIS} in the future is rejected, because it could raise the floor for
+ *       all clients. Both rejections name a start time that is accepted.
  * </ul>
  *
  * <p>Rejections are not remembered and change nothing, so a later attempt may succeed. Not thread-safe.
@@ -53,13 +53,13 @@ import java.util.TreeSet;
 public final class SessionTable {
     public static final int MAX_CLIENT_ID_BYTES = 64;
 
-    /** A session may begin at most this much later than the timestamp of the batch that has its operation. */
+    /** How far a session's start time may be ahead of the timestamp of the batch that contains its operation. */
     public static final long MAX_AHEAD_MILLIS = 60_000;
 
-    /** A session that has written nothing for this time, measured by the timestamps of the batches, is forgotten. */
+    /** A session expires after this long without a write, as measured by batch timestamps. */
     public static final long MAX_UNUSED_MILLIS = 24 * 3_600_000L;
 
-    /** The maximum bytes that a log entry needs in addition to an outcome, and for a session that it uses. */
+    /** The maximum log entry overhead in bytes, per outcome and per session. */
     private static final int OUTCOME_OVERHEAD = 32;
 
     private static final int UPDATE_OVERHEAD = 48;
@@ -114,14 +114,14 @@ public final class SessionTable {
     }
 
     /**
-     * All sessions forgotten so far began before this time; 0 if none was forgotten. Must be stored together with the
+     * All sessions forgotten so far started before this time; 0 if none was forgotten. Must be stored together with the
      * rows.
      */
     long floorMillis() {
         return floorMillis;
     }
 
-    /** Returns the row writes for all that has happened since the last call. */
+    /** Returns the row updates accumulated since the last call. */
     List<SessionUpdate> takeUpdates() {
         changed.forEach(session -> updates.add(session.takeUpdate()));
         var taken = List.copyOf(updates);
@@ -137,9 +137,7 @@ public final class SessionTable {
                 + (hasUpdate ? 0 : UPDATE_OVERHEAD + stamp.getClientId().size());
     }
 
-    /**
-     * Forgets the sessions that were not used for {@link #MAX_UNUSED_MILLIS}. Checks only these sessions and one more.
-     */
+    /** Expires the sessions that have been idle for {@link #MAX_UNUSED_MILLIS}. Stops at the first one that has not. */
     void forgetUnused(long timestampMillis) {
         while (!byUse.isEmpty() && timestampMillis - byUse.first().lastUsedMillis >= MAX_UNUSED_MILLIS) {
             forget(byUse.first());
@@ -176,7 +174,7 @@ public final class SessionTable {
 
     private boolean hasCapacity(Session session, SessionStamp stamp) {
         if (session.rowBytes > limits.bytes && session.rowBytesAfter(stamp.getAcknowledgedBelow()) > limits.bytes) {
-            // Its rows mix acknowledged outcomes with later ones, and would grow without bound.
+            // The session's rows mix acknowledged and unacknowledged outcomes, and would otherwise grow without bound.
             return false;
         }
         var kept = session.keptAfter(stamp.getAcknowledgedBelow());
@@ -257,7 +255,10 @@ public final class SessionTable {
         return Optional.empty();
     }
 
-    /** Names the current time and not just the floor, so that other partitions accept the client's next session too. */
+    /**
+     * Suggests the current time as the new start time, not just the floor, so that other partitions accept the client's
+     * next session too.
+     */
     private Optional<Outcome> rejectSession(ErrorReason reason, String message, long timestampMillis) {
         var rejected = RejectedOutcome.newBuilder()
                 .setReason(reason)
@@ -330,7 +331,7 @@ public final class SessionTable {
         /** Slots whose rows have become free, but are still in the store. */
         private final BitSet freedSlots = new BitSet();
 
-        /** The outcomes that are in no row yet. */
+        /** The outcomes that have not been written to a row yet. */
         private final List<RememberedOutcome> unwritten = new ArrayList<>();
 
         /** The size of the outcomes in {@link #rows} and {@link #unwritten}, acknowledged or not. */
@@ -381,7 +382,7 @@ public final class SessionTable {
             if (below <= acknowledgedBelow) {
                 return kept();
             }
-            // This counts the outcomes that are removed, because they are usually few.
+            // Count the removed outcomes rather than the remaining ones, because there are usually few.
             var going = outcomes.headMap(new Place(below, 0));
             return new Kept(outcomes.size() - going.size(), bytes - bytesOf(going));
         }

@@ -8,7 +8,7 @@ import java.util.OptionalLong;
 
 /**
  * The string type, for gRPC and Redis alike. Methods throw {@link Rejected} before they write, for example if the key
- * holds a hash. A time to live is for a new key; an existing one keeps its expiry time.
+ * holds a hash. A time to live applies only to a new key; an existing one keeps its expiry time.
  */
 public final class Strings {
     private Strings() {}
@@ -48,7 +48,7 @@ public final class Strings {
         return value.size();
     }
 
-    /** Adds to a whole number, and returns the sum. A missing key counts as 0. */
+    /** Adds to an integer, and returns the sum. A missing key counts as 0. */
     public static long increment(KeySpace keys, ByteString key, long amount, long timeToLiveMillis) throws Rejected {
         long sum = Decimal.add(get(keys, key), amount);
         keys.put(key, ByteString.copyFromUtf8(Long.toString(sum)), keys.keptExpiry(key, timeToLiveMillis));

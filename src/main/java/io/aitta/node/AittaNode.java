@@ -29,9 +29,10 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>A JVM can run several nodes. A node never exits the JVM, installs no shutdown hook, does not read the application's
- * {@code application.conf}, and logs through SLF4J. Its threads keep the JVM alive until {@link #close()}. If the cluster
- * removes the node, or one of its actors fails, it restarts automatically on the same ports. Thread-safe.
+ * <p>A JVM can run several nodes. A node never exits the JVM, installs no shutdown hook, does not read the
+ * application's {@code application.conf}, and logs through SLF4J. Its threads keep the JVM alive until
+ * {@link #close()}. If the cluster removes the node, or one of its actors fails, it restarts automatically on the same
+ * ports. Thread-safe.
  */
 public final class AittaNode implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(AittaNode.class);
@@ -110,7 +111,7 @@ public final class AittaNode implements AutoCloseable {
             log.warn("This node starts again, because {}", restart.why());
             node = Node.start(settings, directory);
             if (isStopRequested) {
-                // The request went to the previous instance.
+                // The stop request may have gone to the previous instance.
                 node.stop();
             }
         }
@@ -121,8 +122,8 @@ public final class AittaNode implements AutoCloseable {
      * cluster is ready only after all its seeds have started.
      *
      * @return this node
-     * @throws IllegalStateException if the node has stopped, the cluster has rejected it, the timeout has passed, or the
-     *     thread was interrupted. The message says which. The node is closed then
+     * @throws IllegalStateException if the node has stopped, the cluster has rejected it, the timeout has passed, or
+     *     the thread was interrupted. The message says which. The node is closed in all these cases
      */
     public AittaNode awaitReady(Duration timeout) {
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -210,8 +211,8 @@ public final class AittaNode implements AutoCloseable {
     }
 
     /**
-     * Stops the node gracefully: it transfers its primaries to other nodes, leaves the cluster and closes its files. When
-     * this returns, its ports and its data directory are free, and its last threads are exiting. Idempotent.
+     * Stops the node gracefully: it transfers its primaries to other nodes, leaves the cluster and closes its files.
+     * When this returns, its ports and its data directory are free, and its last threads are exiting. Idempotent.
      *
      * @throws RuntimeException the error that had stopped the node before, such as a rejection by the cluster
      */
@@ -222,8 +223,8 @@ public final class AittaNode implements AutoCloseable {
     }
 
     /**
-     * The settings of a node. By default it bootstraps its own cluster, listens on free ports of 127.0.0.1, and keeps its
-     * data in a temporary directory that {@link #close()} deletes. Not thread-safe.
+     * The settings of a node. By default it bootstraps its own cluster, listens on free ports of 127.0.0.1, and keeps
+     * its data in a temporary directory that {@link #close()} deletes. Not thread-safe.
      */
     public static final class Builder {
         private static final String DATA_DIR = "aitta.node.data-dir";
@@ -248,7 +249,7 @@ public final class AittaNode implements AutoCloseable {
          * Sets a key of {@code reference.conf}, as {@code aitta serve -D} does. {@link #start()} checks it.
          *
          * @param key such as {@code aitta.grpc.port}
-         * @param value used as text: {@code 7400}, {@code "64MiB"}, {@code "5s"}; the elements of a list with commas
+         * @param value used as text: {@code 7400}, {@code "64MiB"}, {@code "5s"}; lists are comma-separated
          */
         public Builder set(String key, Object value) {
             settings.put(key, value.toString());
@@ -258,8 +259,8 @@ public final class AittaNode implements AutoCloseable {
         /**
          * Starts the node, and returns when its ports are open. See {@link #awaitReady}.
          *
-         * @throws ConfigException if a setting is wrong, or a port or the data directory cannot be used; the message says
-         *     what to change. Nothing is left running
+         * @throws ConfigException if a setting is invalid, or a port or the data directory cannot be used; the message
+         *     says what to change. Nothing is left running
          */
         public AittaNode start() {
             if (settings.containsKey(DATA_DIR)) {

@@ -38,7 +38,9 @@ import org.slf4j.LoggerFactory;
  * once in {@link #MIN_INTERVAL}, so it cannot restart in a loop. Thread-safe.
  */
 final class CorruptionRecovery implements AutoCloseable {
-    /** A disk that corrupts data again within this time must be replaced. Rebuilding on it would only burden the peers. */
+    /**
+     * A disk that corrupts data again within this time must be replaced. Rebuilding on it would only burden the peers.
+     */
     static final Duration MIN_INTERVAL = Duration.ofHours(1);
 
     private static final Logger LOG = LoggerFactory.getLogger(CorruptionRecovery.class);
@@ -67,7 +69,7 @@ final class CorruptionRecovery implements AutoCloseable {
     }
 
     /**
-     * Recovers on a thread of its own, if corruption has been found or when it is.
+     * Runs the recovery on a dedicated thread as soon as corruption is reported, or now if it already was.
      *
      * @param onFault gets the description of the fault, and again whenever that changes
      * @param restart gets the reason for restarting the node
@@ -101,7 +103,7 @@ final class CorruptionRecovery implements AutoCloseable {
     /**
      * Tries to decide on a rebuild. Blocks for a few seconds at most. Used by one thread.
      *
-     * @return the obstacle; empty if the decision is durable
+     * @return what prevents the rebuild; empty if the decision is durable
      */
     Optional<String> attempt(Instant now) {
         if (decided == null) {
@@ -160,13 +162,13 @@ final class CorruptionRecovery implements AutoCloseable {
         return check.decide(holders);
     }
 
-    /** The timeout of a request never fires if the actor system terminates meanwhile. */
+    /** Adds a timeout, because the request's own timeout never fires if the actor system terminates. */
     private static <T> T await(CompletableFuture<T> response, T nothing) {
         return response.completeOnTimeout(nothing, 2 * REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
     }
 
-    /** The partitions of which this node may have data that counts, each with its holders. */
+    /** The partitions for which this node may have live data, mapped to the nodes that hold them. */
     private Map<PartitionId, List<NodeId>> holders() {
         var partitions = new HashSet<>(placements.heldBy(self));
         partitions.addAll(replicas.unsure());
@@ -178,7 +180,7 @@ final class CorruptionRecovery implements AutoCloseable {
 
     private synchronized Optional<String> save() {
         if (closed) {
-            // The next run of the node may be voting already.
+            // The restarted node may already be voting.
             return Optional.of("it is stopping");
         }
         try {

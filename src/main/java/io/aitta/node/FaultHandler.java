@@ -10,25 +10,31 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * What a node does while it has a {@link Fault}. It transfers its primaries by itself, because the orchestrator may be
- * unable to. It restarts only in two cases, both because Pekko has no other way: to rejoin the cluster after it was
- * removed, and to move the orchestrator, which always runs on the oldest member. Not thread-safe.
+ * Reacts to this node's {@link Fault}. The node transfers its own primaries, because the orchestrator may be unable to.
+ * It restarts only in two cases, both because Pekko has no other way: to rejoin the cluster after it was removed, and
+ * to move the orchestrator, which always runs on the oldest member. Not thread-safe.
  */
 final class FaultHandler {
     static final Duration TICK = Duration.ofMillis(250);
 
-    /** Enough to transfer the primaries first. */
+    /** Leaves time to transfer the primaries first. */
     private static final Duration REJOIN_AFTER = Duration.ofSeconds(1);
 
-    /** A removed node gets neither topologies nor snapshots, so it does not wait forever until it is dispensable. */
+    /**
+     * A removed node receives no topology updates or snapshots, so it rejoins after this long even if its votes are
+     * still needed.
+     */
     private static final Duration REJOIN_AT_LATEST = Duration.ofSeconds(60);
 
-    /** Nobody tells a node that it was removed before it had completed joining. It only finds that it reaches no member. */
+    /** A node that is removed while still joining is not notified. The only symptom is that no member is reachable. */
     private static final Duration STRANDED_AFTER = Duration.ofSeconds(30);
 
     private static final Duration RESIGN_AFTER = Duration.ofSeconds(3);
 
-    /** A node whose disk hangs cannot start again until the disk responds, and its orchestrator rarely needs that disk. */
+    /**
+     * Longer for a hung disk: the node cannot come back up until the disk responds, and the orchestrator rarely needs
+     * it.
+     */
     private static final Duration RESIGN_AFTER_HANG = Duration.ofSeconds(30);
 
     /**
@@ -45,7 +51,7 @@ final class FaultHandler {
     private final Actions actions;
     private Optional<Fault.Kind> kind = Optional.empty();
 
-    /** Counted in ticks, so that a pause of the process does not count. */
+    /** Measured in ticks, to exclude process pauses. */
     private Duration lasted = Duration.ZERO;
 
     private Duration stranded = Duration.ZERO;
@@ -84,7 +90,10 @@ final class FaultHandler {
         }
     }
 
-    /** Whether this node has begun to join, and reaches no full member. Its replicas do not vote yet, so a restart costs nothing. */
+    /**
+     * Whether this node is joining but cannot reach any full member. Its replicas do not vote yet, so a restart is
+     * harmless.
+     */
     private boolean isStranded() {
         return health.of(self) == NodeState.UP
                 && health.members().stream().noneMatch(member -> member.joined() && member.state() == NodeState.UP);
@@ -100,7 +109,7 @@ final class FaultHandler {
                 switch (kind.get()) {
                     case ISOLATED, DISK_SLOW -> hasLasted(RESIGN_AFTER);
                     case DISK_HUNG -> hasLasted(RESIGN_AFTER_HANG);
-                    // A corrupt node restarts when it can be rebuilt. Before that, it might not start again.
+                    // A corrupt node restarts only once it can be rebuilt, because it might not come back up otherwise.
                     case CORRUPT, REMOVED -> false;
                 };
         // Pekko lets a member leave only while all are reachable.

@@ -31,14 +31,13 @@ public final class Main {
      * Runs a node until the process is told to stop (SIGTERM, SIGINT), or until it cannot continue. Errors are printed
      * on standard error.
      *
-     * @return the exit status: 0 if it was told to stop; 2 if a setting is wrong; 3 if the node was rejected or lacks
+     * @return the exit status: 0 if it was told to stop; 2 if a setting is invalid; 3 if the node was rejected or lacks
      *     something that it needs
      */
     public static int run(ServeOptions options) {
         var signalled = new CompletableFuture<Void>();
         var ended = new CompletableFuture<Void>();
-        // The process exits when its hooks have returned, so this one waits until the files are closed and the log is
-        // written.
+        // The JVM exits once its shutdown hooks return, so wait until the files are closed and the log is flushed.
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(
                         () -> {
@@ -71,7 +70,7 @@ public final class Main {
         } catch (JournalException | StoreException | IllegalStateException | UncheckedIOException rejected) {
             return fail(REJECTED, rejected);
         } catch (RuntimeException | Error unforeseen) {
-            // If this were not caught, only this thread would die, and the process would stay without doing anything.
+            // Uncaught, this would kill only the current thread and leave the process hanging.
             log.error("The node has failed with an unexpected error", unforeseen);
             System.err.println("aitta: the node cannot run: " + unforeseen);
             return REJECTED;

@@ -98,10 +98,7 @@ import org.apache.pekko.cluster.typed.Down;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Builds all parts of a node, connects them, and closes them in the right order. Each start of the node needs a new
- * object.
- */
+/** Creates and wires the components of a node, and closes them in the right order. Each restart uses a new instance. */
 final class Node implements AutoCloseable {
     /** Why the node has stopped. */
     sealed interface End {
@@ -172,7 +169,7 @@ final class Node implements AutoCloseable {
     private final DataDirectory directory;
     private final HealthChecks health = new HealthChecks();
     private final CompletableFuture<End> end = new CompletableFuture<>();
-    /** Resources that are closed when the actor system has terminated, the last opened one first. */
+    /** Resources to close, in reverse order, after the actor system has terminated. */
     private final List<AutoCloseable> opened = new ArrayList<>();
 
     private ActorSystem<Void> system;
@@ -204,7 +201,7 @@ final class Node implements AutoCloseable {
     /**
      * Starts a node. When this returns, its ports are open. The health checks show whether it can serve.
      *
-     * @throws ConfigException if a setting is wrong, or a port cannot be opened
+     * @throws ConfigException if a setting is invalid, or a port cannot be opened
      */
     static Node start(Settings settings, DataDirectory directory) {
         var node = new Node(settings, directory);
@@ -248,7 +245,7 @@ final class Node implements AutoCloseable {
 
     // ---- startup steps, in the order in which they run ----------------------------------------------------------
 
-    /** Opens the replication and cluster ports, and begins to track the topology and the health of nodes. */
+    /** Opens the replication and cluster ports, and starts tracking the topology and the health of nodes. */
     private ClusterParts startCluster(HealthSettings healthSettings, Security security, NodeStorage storage) {
         var config = settings.config();
         var clusterFile = new ClusterFile(directory.path());
@@ -541,7 +538,7 @@ final class Node implements AutoCloseable {
                         system.executionContext());
     }
 
-    /** Registers the metrics that are read from the node's state. All others are counted where things happen. */
+    /** Registers the metrics that are derived from node state. The others are recorded at their call sites. */
     private void registerMeters(
             MetricsSettings metricsSettings,
             NodeStorage storage,
@@ -624,7 +621,7 @@ final class Node implements AutoCloseable {
                         system.classicSystem(), behavior, name, Props.empty().withDispatcherFromConfig(dispatcher)));
     }
 
-    /** Opens the port for replicas on other nodes. The addresses for it come from the settings of Pekko's remoting. */
+    /** Opens the replication port, using the addresses configured for Pekko remoting. */
     private PeerConnections peerConnections(Config config, Security security) {
         var node = settings.node();
         var remoting = config.getConfig("pekko.remote.artery");
@@ -705,12 +702,12 @@ final class Node implements AutoCloseable {
                         () -> close.apply(CLOSE_TIMEOUT));
     }
 
-    /** Begins to stop the node. {@link #awaitEnd} returns when it has stopped. */
+    /** Initiates shutdown. {@link #awaitEnd} waits for it to complete. */
     void stop() {
         leave(new End.Stopped());
     }
 
-    /** Begins to stop the node, so that {@link AittaNode} starts it again. */
+    /** Initiates a shutdown after which {@link AittaNode} restarts the node. */
     void restart(String why) {
         leave(new End.Restart(why));
     }

@@ -31,8 +31,8 @@ import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 
 /**
- * Metrics that are read from the node's state when Prometheus asks: queues, replicas, the topology. Only values that
- * are cheap to read are here. {@link SampledMeters} has the others.
+ * Metrics that are read from the node's state on each scrape: queues, replicas, the topology. Only values that are
+ * cheap to read are here. {@link SampledMeters} has the others.
  */
 final class NodeMeters {
     private static final List<NodeState> STATES = List.of(

@@ -12,8 +12,8 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Decides whether a node has started, whether it can serve, and whether it needs a restart, and gives the reasons.
- * Probes ask often and wait only briefly, so it uses only state that is already known, and never blocks. Thread-safe.
+ * Implements the startup, readiness and liveness probes. Probes are frequent and have short timeouts, so this class
+ * only reads cached state and never blocks. Thread-safe.
  */
 final class NodeProbes {
     /**
@@ -23,7 +23,7 @@ final class NodeProbes {
      * @param isRegistered whether the topology knows this node by its data directory
      * @param held the partitions of which this node has a replica
      * @param replica returns empty while the binlog is being replayed, or after it failed
-     * @param fault this node's fault in the view of health
+     * @param fault this node's fault according to the health monitor
      * @param journalTrouble why the journal fails writes
      * @param diskTrouble why the store's disk fails or has too little free space; empty if all is well
      * @param storeNeedsReopening whether the store has failed and cannot recover without being opened again
@@ -45,7 +45,7 @@ final class NodeProbes {
 
     private final Supplier<State> state;
     private final HealthSettings settings;
-    /** Never becomes false again: later problems do not belong to the start. */
+    /** Never reset, so that later problems do not fail the startup probe. */
     private volatile boolean started;
 
     NodeProbes(Supplier<State> state, HealthSettings settings) {
@@ -97,7 +97,7 @@ final class NodeProbes {
             return Optional.of("the node is stopping");
         }
         var reason = joinProblem(now).or(() -> healthProblem(now)).or(() -> replicaProblem(now));
-        // A node that is ready has also started, even if nobody has asked for that yet.
+        // Ready implies started, even if the startup probe has not run yet.
         if (reason.isEmpty()) {
             started = true;
         }
@@ -117,8 +117,8 @@ final class NodeProbes {
     private static Optional<String> replicaProblem(State now) {
         for (var partition : now.held().get()) {
             if (now.isLearner().test(partition)) {
-                // A partition does not need its learners, so one that is still fetching a snapshot does not make the
-                // node less ready.
+                // Learners are not needed for availability, so one that is still fetching a snapshot does not affect
+                // readiness.
                 continue;
             }
             var status = now.replica().apply(partition);
@@ -135,7 +135,7 @@ final class NodeProbes {
         return Optional.empty();
     }
 
-    /** Returns empty if the node works, or will do so without a restart. */
+    /** Returns empty if the node is working or can recover without a restart. */
     Optional<String> livenessProblem() {
         var now = state.get();
         if (now.storeNeedsReopening()) {

@@ -30,11 +30,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a node's journal and store. If a {@link Rebuild} is pending, it sets the old ones aside first. They always go together,
- * because neither is of use without the other.
+ * Opens a node's journal and store. If a {@link Rebuild} is pending, it sets the old ones aside first. Both are always
+ * replaced together, because each is useless without the other.
  *
- * <p>If they are too corrupt to be opened, they stay untouched. The node then gets empty scratch ones, and its replicas are
- * suspended: it can join the cluster, report the fault and ask its peers whether it may rebuild.
+ * <p>If they are too corrupt to be opened, they stay untouched. The node then gets empty scratch ones, and its replicas
+ * are suspended: it can join the cluster, report the fault and ask its peers whether it may rebuild.
  */
 final class NodeStorage implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeStorage.class);
@@ -121,7 +121,7 @@ final class NodeStorage implements AutoCloseable {
                             .withValue("aitta.journal.backend", ConfigValueFactory.fromAnyRef("segments")),
                     scratchDir.resolve("store"));
         }
-        // Rejects the journal of another node, or an empty database. No replica with data could begin.
+        // Reject an empty database or another node's journal, because no replica with data could start from it.
         if (ReplicaHost.lacksAllBinlogs(self, store, journal.binlogs())) {
             throw binlogsMissing("the journal has none, but the store has data");
         }
@@ -145,9 +145,7 @@ final class NodeStorage implements AutoCloseable {
                 .isPresent();
     }
 
-    /**
-     * Prevents a new journal for an existing store, for example in the place of a disk that is not mounted.
-     */
+    /** Avoids creating an empty journal for an existing store, for example when the journal disk is not mounted. */
     private void requireJournal() {
         if (!isInPostgres() && Files.exists(storeDir.resolve("CURRENT")) && !OfflineBinlog.isIn(journalDir)) {
             throw binlogsMissing("there are none in " + journalDir + ", but there is data in " + storeDir);
@@ -169,7 +167,7 @@ final class NodeStorage implements AutoCloseable {
 
     // ---- setting aside ------------------------------------------------------------------------------------------
 
-    /** Every step can be repeated after a crash, and nothing new is created before the last one. */
+    /** Each step is safe to repeat after a crash, and no new files are created until the last step is done. */
     private void setAside(Rebuild rebuild) {
         String name = SET_ASIDE_PREFIX + rebuild.decidedAt().getEpochSecond();
         deleteSetAside(other -> !other.equals(name));

@@ -30,12 +30,12 @@ final class NodeSystem {
 
     private NodeSystem() {}
 
-    /** @throws ResourceUnavailableException if the name service does not know the host */
+    /** @throws ResourceUnavailableException if the host name cannot be resolved */
     static void requireKnownHost(String host) {
         try {
             InetAddress.getByName(host);
         } catch (UnknownHostException unknown) {
-            // The name may become known later, for example when DNS has just been changed, so a retry may help.
+            // The name may resolve later, for example after a DNS change propagates, so a retry may help.
             throw new ResourceUnavailableException(
                     "this machine cannot find the address of " + host
                             + "; correct --host, or the name service (DNS, /etc/hosts)",
@@ -77,8 +77,8 @@ final class NodeSystem {
     }
 
     /**
-     * Starts the actor system for the gRPC and Redis ports. It is not part of the cluster, and has its own threads for TCP. So
-     * reads that wait for the disk delay neither the heartbeats between nodes nor the HTTP port.
+     * Starts the actor system for the gRPC and Redis ports. It is not part of the cluster, and has its own threads for
+     * TCP. So reads waiting for the disk delay neither the heartbeats between nodes nor the HTTP port.
      */
     static ActorSystem<Void> startForClients(Config config) {
         var own = config.getConfig("aitta.client-system").withFallback(config);

@@ -19,11 +19,11 @@ import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
- * The durable decision to discard a node's store and journal. It is the file {@code rebuild.pending} until they have been set
- * aside, and {@code rebuild} from then on. The file has a CRC32C, the time, and a line for each partition.
+ * The durable decision to discard a node's store and journal. It is the file {@code rebuild.pending} until they have
+ * been set aside, and {@code rebuild} from then on. The file has a CRC32C, the time, and a line for each partition.
  *
- * @param terms the partitions whose replicas were discarded, each with its term at that time. Such a replica never bootstraps
- *     its group again, and ignores primaries of earlier terms
+ * @param terms the partitions whose replicas were discarded, each with its term at that time. Such a replica never
+ *     bootstraps its group again, and ignores primaries of earlier terms
  */
 record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
     private static final String PENDING = "rebuild.pending";
@@ -43,7 +43,7 @@ record Rebuild(Instant decidedAt, Map<PartitionId, Term> terms) {
         return read(dataDir.resolve(APPLIED));
     }
 
-    /** Makes the decision durable. After an exception it may or may not be. */
+    /** Persists the decision. If this throws, the decision may or may not be durable. */
     void savePending(Path dataDir) throws IOException {
         var text = new StringBuilder().append(decidedAt).append('\n');
         new TreeMap<>(terms).forEach((partition, term) -> text.append(partition + " " + term + "\n"));

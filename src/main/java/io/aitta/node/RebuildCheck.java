@@ -16,18 +16,20 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Decides whether a node may discard its replicas, with their logs and votes. A pure function of what the other nodes report.
+ * Decides whether a node may discard its replicas, with their logs and votes. A pure function of what the other nodes
+ * report.
  *
- * <p>Each partition must have a serving primary on another node, and <em>every</em> other voter must be intact, caught up and in
- * that primary's term. If the reports were requested after this node's replicas fell silent, two things follow:
+ * <p>Each partition must have a serving primary on another node, and <em>every</em> other voter must be intact, caught
+ * up and in that primary's term. If the reports were requested after this node's replicas fell silent, two things
+ * follow:
  *
  * <ul>
  *   <li>No data is lost. A serving primary has every committed entry, and none of a later term exists.
- *   <li>No forgotten vote matters. A candidate enters its term before it requests votes, so this node has not voted for
- *       anybody in a later term. Its new replica ignores earlier terms, and does not vote before it has a snapshot.
+ *   <li>No forgotten vote matters. A candidate enters its term before it requests votes, so this node has not voted in
+ *       a later term. Its new replica ignores earlier terms, and does not vote before it has a snapshot.
  * </ul>
  *
- * A majority of the other voters would not do: the missing one may be a paused candidate that has this node's vote.
+ * A majority of the other voters is not enough: the missing one may be a paused candidate that has this node's vote.
  */
 final class RebuildCheck {
     sealed interface Verdict {}
@@ -62,7 +64,7 @@ final class RebuildCheck {
     /** @param holders the partitions of which this node may have data, each with the nodes that hold it */
     Verdict decide(Map<PartitionId, List<NodeId>> holders) {
         var sorted = new TreeMap<>(holders);
-        // First, because this is the only obstacle that cannot go away by itself.
+        // Check this first, because it is the only problem that cannot resolve itself.
         for (var partition : sorted.entrySet()) {
             if (partition.getValue().equals(List.of(self))) {
                 return new Unsafe("it has the last copy of " + partition.getKey()

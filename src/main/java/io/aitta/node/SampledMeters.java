@@ -161,7 +161,10 @@ final class SampledMeters {
         sources.agents.reports(sources.self, led, TIMEOUT).thenAccept(reports -> putLag(labelled, reports));
     }
 
-    /** Returns the partitions with labels: the first by name, so they stay the same while the node holds the same partitions. */
+    /**
+     * Returns the partitions with labels: the first by name, so they stay the same while the node holds the same
+     * partitions.
+     */
     private Set<PartitionId> labelled() {
         return new HashSet<>(sources.replicas.all().stream()
                 .map(LocalReplica::id)

@@ -18,8 +18,8 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Tells replicas which nodes hold a partition, from the topology. The table {@code _meta} stores the topology itself,
- * so this node also keeps a record on disk of the nodes that hold {@code _meta}.
+ * Provides replica placements from the topology. Because the topology itself is stored in {@code _meta}, the nodes that
+ * hold {@code _meta} are also recorded on local disk.
  */
 final class TopologyPlacements implements Placements {
     private final Supplier<Topology> topology;

@@ -4,19 +4,16 @@ import io.aitta.common.NodeId;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * An event in a replica's binlog. The replica's durable state is the result of these events, in order, and of nothing
- * else.
- */
+/** An event in a replica's binlog. Replaying these events in order fully determines the replica's durable state. */
 public sealed interface BinlogEvent {
     /** The group was bootstrapped with this membership. This happens at most once, before the first log entry. */
     record Bootstrapped(Membership membership) implements BinlogEvent {}
 
     /**
-     * The replica entered a term, and perhaps gave its one vote in it. Following a primary counts as a vote for it.
+     * The replica entered a term, and may have voted in it. Following a primary counts as a vote for it.
      *
-     * @param leaseNanos the lease of the last primary that it followed, in this or an earlier term; 0: it has followed
-     *     none
+     * @param leaseNanos the lease of the last primary that it followed, in this or an earlier term; 0 if it has never
+     *     followed one
      */
     record BallotCast(Term term, Optional<NodeId> votedFor, long leaseNanos) implements BinlogEvent {}
 
@@ -39,7 +36,7 @@ public sealed interface BinlogEvent {
     /** Consecutive entries. They replace everything in the log from the index of the first one on. */
     record Appended(List<Entry> entries) implements WithEntries {}
 
-    /** The store has everything up to {@code index} on disk. The log forgets the entries before {@code keepFrom}. */
+    /** The store is durable up to {@code index}. Entries before {@code keepFrom} are dropped from the log. */
     record CheckpointTaken(LogIndex index, Term term, LogIndex keepFrom) implements BinlogEvent {}
 
     /** The store was replaced by another replica's state as of {@code index}. */

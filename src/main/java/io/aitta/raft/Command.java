@@ -2,13 +2,13 @@ package io.aitta.raft;
 
 /** The effect of a log entry when it is applied. */
 public sealed interface Command {
-    /** No change: the first entry of a new primary, with which entries of earlier terms are committed. */
+    /** The no-op that a new primary appends first. Committing it also commits the entries of earlier terms. */
     record Noop() implements Command {}
 
     /**
-     * The effects of clients' writes. The protocol never looks inside.
+     * The effects of client writes, opaque to the protocol.
      *
-     * @param batch not to be changed
+     * @param batch must not be modified
      */
     record Data(byte[] batch) implements Command {}
 

@@ -4,12 +4,12 @@ import io.aitta.common.NodeId;
 
 /** Work that the actor does for {@link RaftNode}, in addition to persisting events and sending messages. */
 public sealed interface Effect {
-    /** The entries from {@code from} to {@code to}, both included, are committed: apply them in order, now. */
+    /** The entries from {@code from} to {@code to}, inclusive, are committed: apply them in order, now. */
     record Apply(LogIndex from, LogIndex to) implements Effect {}
 
     /**
-     * The proposal of this step is in the log at this position. It may not be committed: see {@link Apply} and the
-     * entry's term.
+     * This step's proposal was appended at this position. It might never commit, so check the entry's term on
+     * {@link Apply}.
      */
     record Accepted(LogIndex index, Term term) implements Effect {}
 
@@ -32,8 +32,8 @@ public sealed interface Effect {
     record DiscardSnapshot() implements Effect {}
 
     /**
-     * The disk was restored to an earlier state, and administrators must know. Repeated after each start, until a
-     * snapshot is installed.
+     * Warns operators that the disk was restored to an earlier state. Emitted on every startup until a snapshot is
+     * installed.
      */
     record VoteLost(LogIndex lastIndex, LogIndex acknowledged) implements Effect {}
 
@@ -41,13 +41,13 @@ public sealed interface Effect {
         NOT_PRIMARY,
         /** Too few voters can be reached. */
         NO_QUORUM,
-        /** The command for a forced recovery was repeated. */
+        /** The forced recovery has already been carried out. */
         ALREADY_RECOVERED,
         /** The primary is transferring its role. Requests should wait for the new primary. */
         TRANSFERRING,
-        /** Too much is uncommitted: wait for commits. */
+        /** Too many entries are uncommitted. Retry after the next commit. */
         WINDOW_FULL,
-        /** An earlier change of membership is not committed yet, or no entry of this term is. */
+        /** An earlier membership change is not committed yet, or no entry of this term is. */
         CHANGE_IN_PROGRESS,
         NOT_A_MEMBER,
         ALREADY_A_MEMBER,

@@ -4,14 +4,14 @@ import io.aitta.common.NodeId;
 import java.util.List;
 import java.util.Optional;
 
-/** Everything that can happen to a replica. */
+/** An input to the Raft state machine. */
 public sealed interface Input {
     /** Bootstraps the group with this membership. Does nothing if the replica knows a membership already. */
     record Bootstrap(Membership membership) implements Input {}
 
     /**
-     * This replica does not bootstrap the group. It may have belonged to it before and have forgotten its votes, so it
-     * ignores primaries of terms before {@code atLeast}. Does nothing if the replica knows more.
+     * Joins an existing group instead of bootstrapping one. The replica may be a former member that lost its votes, so
+     * it ignores primaries with a term below {@code atLeast}. Does nothing if the replica already has newer state.
      */
     record Join(Term atLeast) implements Input {}
 
@@ -44,8 +44,8 @@ public sealed interface Input {
     record ChangeMembership(Change change) implements Input {}
 
     /**
-     * The majority is permanently lost: make {@code survivors}, which include this replica, the whole group, and start an
-     * election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if a
+     * The majority is permanently lost: make {@code survivors}, which include this replica, the whole group, and start
+     * an election. Entries that only the lost replicas had are lost. Declined if not all survivors are members, or if a
      * majority can be reached.
      */
     record Recover(List<NodeId> survivors) implements Input {
@@ -69,7 +69,7 @@ public sealed interface Input {
     record SnapshotFailed() implements Input {}
 
     /**
-     * The store has everything up to {@code index} on disk.
+     * The store is durable up to {@code index}.
      *
      * @param term the term of the entry at that index; it shows whether a snapshot has replaced the store since
      * @param expiredTo entries up to this one need not stay in the log, even if {@link RaftConfig#keepBytes} allows it

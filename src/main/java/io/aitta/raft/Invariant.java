@@ -3,7 +3,8 @@ package io.aitta.raft;
 import java.util.Locale;
 
 /**
- * Checks that only fail if the protocol itself is broken. They stay on in production, because continuing would lose data.
+ * Checks that only fail if the protocol itself is broken. They stay on in production, because continuing would lose
+ * data.
  */
 final class Invariant {
     private Invariant() {}

@@ -1,8 +1,8 @@
 package io.aitta.raft;
 
-/** The source of random numbers. The core has none of its own. */
+/** Supplies randomness, so that the core stays deterministic. */
 @FunctionalInterface
 public interface Jitter {
-    /** A random number from 0 to {@code boundNanos} minus 1. {@code boundNanos} is above 0. */
+    /** Returns a random number in {@code [0, boundNanos)}. The bound must be positive. */
     long below(long boundNanos);
 }

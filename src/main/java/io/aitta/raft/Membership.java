@@ -6,12 +6,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 
 /**
- * Who belongs to a replica group. Voters elect the primary and commit entries by majority; learners receive the log but
+ * The members of a replica group. Voters elect the primary and commit entries by majority; learners receive the log but
  * have no vote. The order of the voters is the order in which they stand for election: the first is the preferred
  * primary.
  *
- * @param voters no node twice, none that is a learner too; empty only in {@link #NONE}
- * @param learners no node twice
+ * @param voters distinct, and disjoint from the learners; empty only in {@link #NONE}
+ * @param learners without duplicates
  */
 public record Membership(List<NodeId> voters, List<NodeId> learners) {
     /** The membership of a replica that does not know its group yet. */
@@ -61,7 +61,7 @@ public record Membership(List<NodeId> voters, List<NodeId> learners) {
         return new Membership(voters, more);
     }
 
-    /** Makes a learner a voter, the last in the order. */
+    /** Promotes a learner to voter, and puts it last in the election order. */
     public Membership promoted(NodeId node) {
         var more = new ArrayList<>(voters);
         more.add(node);

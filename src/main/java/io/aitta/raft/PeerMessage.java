@@ -23,7 +23,7 @@ public sealed interface PeerMessage {
     /**
      * Sends entries and the commit index of the primary. The acknowledgement renews its lease.
      *
-     * @param sentNanos the primary's monotonic clock at sending; the reply returns it
+     * @param sentNanos the primary's monotonic clock at send time, echoed in the reply
      * @param leaseNanos how long the primary may serve reads after an acknowledgement, and how long the voter promises
      *     not to vote for another candidate
      * @param acknowledged the index up to which the receiver has confirmed in this term that the logs agree
@@ -40,10 +40,11 @@ public sealed interface PeerMessage {
             implements PeerMessage {}
 
     /**
-     * @param sentNanos that of the request; {@link Long#MIN_VALUE} if it replies to no message of {@code term}
+     * @param sentNanos echoed from the request; {@link Long#MIN_VALUE} if this is not a reply to a message of
+     *     {@code term}
      * @param index if accepted: the logs agree up to here. Otherwise the primary should try again from here, or offer a
      *     snapshot if it is {@link LogIndex#ZERO}
-     * @param snapshotRequest number of the request for a snapshot, from a replica whose disk was restored; else 0
+     * @param snapshotRequest the snapshot request id of a replica whose disk was restored, otherwise 0
      */
     record AppendReply(Term term, long sentNanos, boolean accepted, LogIndex index, long snapshotRequest)
             implements PeerMessage {

@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The state of a replica that survives a crash: the result of its binlog's events and nothing else. {@link #evolve}
- * only computes. It changes this object in place and must be called by one thread at a time.
+ * The durable state of a replica, derived entirely from its binlog events. {@link #evolve} does no I/O. It mutates this
+ * object and must not be called concurrently.
  */
 public final class PersistentState {
     /** The newest ballot. */
@@ -25,7 +25,7 @@ public final class PersistentState {
         return ballot.term();
     }
 
-    /** The one vote given in {@link #term}. */
+    /** The vote cast in {@link #term}, if any. */
     public Optional<NodeId> votedFor() {
         return ballot.votedFor();
     }
@@ -40,7 +40,7 @@ public final class PersistentState {
         return voteLost;
     }
 
-    /** The index up to which the store has everything on disk. */
+    /** The index up to which the store is durable. */
     public LogIndex checkpoint() {
         return checkpoint;
     }
@@ -106,7 +106,7 @@ public final class PersistentState {
     }
 
     /**
-     * Whether a snapshot may end before this log begins. This happens if the disk was restored, or if the group was
+     * Whether a snapshot may end before this log starts. This happens if the disk was restored, or if the group was
      * recovered by force with a shorter log than this one. The snapshot may then end in an earlier recovery epoch too:
      * the new primary may need this replica's acknowledgement for its first entry.
      */

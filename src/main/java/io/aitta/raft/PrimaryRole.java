@@ -13,20 +13,20 @@ import java.util.function.ToLongFunction;
 
 /** The state and the work of a replica while it is primary. It exists for one term. */
 final class PrimaryRole {
-    /** The sending time that means "never". */
+    /** The send time that means "never acknowledged". */
     static final long NO_ACK = Long.MIN_VALUE;
 
     private static final long NEVER = RaftNode.NEVER;
     /** The maximum number of entries that are kept for a peer. Each takes about 36 bytes of memory. */
     private static final long MAX_HELD_ENTRIES = 5_000_000;
     /**
-     * No entries are kept for a peer that has not responded for this long. A shorter outage does not waste its
-     * snapshot.
+     * Entries are no longer retained for a peer that has been silent for this long. After a shorter outage, its
+     * snapshot is still usable.
      */
     private static final long MAX_SILENCE_NANOS = 30_000_000_000L;
-    /** A peer that lacks at most this number of full messages will have them soon. */
+    /** A peer is nearly caught up if its missing entries fit in this many messages. */
     private static final long NEAR_MESSAGES = 4;
-    /** After this number of failed reads of the binlog for a peer, the entries count as lost. */
+    /** After this many failed binlog reads for a peer, the entries are treated as lost. */
     private static final int MAX_FAILED_READS = 3;
 
     private final RaftNode raft;
@@ -55,7 +55,7 @@ final class PrimaryRole {
         this.termStart = log.lastIndex().next();
     }
 
-    /** Puts the term's first entry into the log; its acknowledgement begins the lease. */
+    /** Appends the first entry of the term. The lease starts when it is acknowledged. */
     void begin(List<Ready.Outgoing> out, Ready ready, long now) {
         for (var node : raft.state.membership().all()) {
             if (!node.equals(raft.self)) {
@@ -122,10 +122,7 @@ final class PrimaryRole {
         return peer.mode != Progress.Mode.SNAPSHOT && !raft.unreachable.contains(peer.node);
     }
 
-    /**
-     * Whether a learner may become a voter: it knows that it is a member, and lacks so little that waiting for it
-     * hardly delays commits.
-     */
+    /** Whether a learner can be promoted: it knows that it is a member, and is close enough not to hold up commits. */
     private boolean isCaughtUp(NodeId node) {
         var peer = peers.get(node);
         return peer != null && peer.match.compareTo(log.membershipIndex()) >= 0 && isNear(peer);
@@ -327,8 +324,8 @@ final class PrimaryRole {
     }
 
     /**
-     * The read is repeated at the peer's retry time. If it keeps failing, the log forgets the entry once the store has
-     * it on disk. The peer then gets a snapshot.
+     * The read is retried when the peer's retry timer fires. If it keeps failing, the entry is dropped from the log
+     * once a checkpoint covers it, and the peer gets a snapshot instead.
      */
     private void readFailed(Progress peer, Ready ready) {
         var checkpoint = raft.state.checkpoint();
@@ -451,7 +448,7 @@ final class PrimaryRole {
         return raft.rules.mayServe(termStart, raft.commit(), transferSent);
     }
 
-    /** The end of the lease. Until then, a majority has promised to vote for nobody else. */
+    /** The lease expiry. A majority has promised not to vote for another candidate until then. */
     long leaseUntil() {
         long since = reachedByQuorum(peer -> peer.lastAckedSend, NEVER, NO_ACK);
         return since == NEVER || since == NO_ACK ? since : since + config.leaseNanos();
@@ -491,7 +488,7 @@ final class PrimaryRole {
         } else if (raft.unreachable.contains(target.get())) {
             ready.decline(Effect.Reason.NO_QUORUM, target.get() + " cannot be reached");
         } else if (!isNear(peers.get(target.get()))) {
-            // Requests would wait until the target has received everything that it lacks.
+            // Requests would be blocked until the target caught up.
             ready.decline(Effect.Reason.NOT_CAUGHT_UP, target.get() + " has not caught up");
         } else {
             transferTarget = target;
@@ -510,8 +507,8 @@ final class PrimaryRole {
     private void tryTransfer(Ready ready, long now) {
         if (isTransferring() && !transferSent && isServing() && ready.events().isEmpty()) {
             var target = transferTarget.get();
-            // This ends the term. In a group of two, a target without data could neither take over nor vote in the next
-            // one.
+            // TransferNow ends the term, so the target must be known to have its data. In a group of two, a target
+            // without data could neither take over nor vote in the next one.
             if (matchOf(target).equals(log.lastIndex())
                     && !peers.get(target).mayHaveLostData
                     && raft.state.membership().isVoter(target)) {

@@ -10,11 +10,11 @@ final class Progress {
         PROBE,
         /** The logs agree, so several messages can be in flight. */
         REPLICATE,
-        /** The peer fetches a snapshot. The primary only repeats the offer now and then. */
+        /** The peer fetches a snapshot. The primary only repeats the offer periodically. */
         SNAPSHOT
     }
 
-    /** The first and the largest value of {@link #maxHeldBytes}. */
+    /** The initial and maximum values of {@link #maxHeldBytes}. */
     private static final long FIRST_HELD_BYTES = 1L << 30;
 
     private static final long MAX_HELD_BYTES = 16L << 30;
@@ -30,17 +30,17 @@ final class Progress {
     LogIndex next;
     /** The entry to continue with if messages were lost. */
     private LogIndex resumeAt;
-    /** The number of in-flight messages with entries. */
+    /** The number of in-flight messages that carry entries. */
     int inFlight;
     /** Entries for this peer are being read from the binlog. */
     boolean reading;
-    /** The number of these reads that have failed one after another. */
+    /** The number of consecutive failed binlog reads. */
     int failedReads;
-    /** The peer knows nothing of the group. It gets a snapshot, even if the log reaches back far enough. */
+    /** The peer has no state for this group, so it gets a snapshot even if the log reaches back far enough. */
     boolean needsSnapshot;
-    /** The id of the snapshot request from a peer with a restored disk, by which it recognizes the response. */
+    /** The id of the snapshot request from a peer with a restored disk. The offer echoes it. */
     long snapshotRequest;
-    /** The time when the peer lost its data. Responses to earlier messages do not count. */
+    /** When the peer lost its data. Responses to earlier messages are ignored. */
     private long countsFrom = PrimaryRole.NO_ACK;
     /** The first entry that is kept for this peer while it fetches a snapshot and catches up; null if none is. */
     LogIndex holdFrom;
@@ -63,7 +63,8 @@ final class Progress {
     private long commitSentNanos = Long.MAX_VALUE;
 
     /**
-     * The peer was away and has acknowledged nothing since. It may have been rebuilt, so {@link #match} proves nothing.
+     * The peer was unreachable and has not acknowledged anything since. It may have been rebuilt, so {@link #match}
+     * cannot be trusted.
      */
     boolean mayHaveLostData;
 
@@ -73,7 +74,7 @@ final class Progress {
         this.resumeAt = next;
     }
 
-    /** The time to wait for a response. It grows with each message without one. */
+    /** The response timeout, which backs off with each unanswered message. */
     long responseTimeout(long retransmitNanos) {
         return new Backoff(retransmitNanos, 16 * retransmitNanos).delay(retries);
     }
@@ -84,7 +85,7 @@ final class Progress {
         retryAt = retryAtNanos;
     }
 
-    /** A message was sent that agrees up to {@code last} and names the commit index. */
+    /** Records that the commit index was sent in a message that covers the log up to {@code last}. */
     void commitIndexSent(LogIndex commit, LogIndex last, long nowNanos) {
         var announced = LogIndex.min(commit, last);
         if (announced.isAfter(commitSent)) {
@@ -118,7 +119,7 @@ final class Progress {
     }
 
     /**
-     * Whether the peer has installed a snapshot, but the log, which begins after {@code base}, no longer has the next
+     * Whether the peer has installed a snapshot, but the log, which starts after {@code base}, no longer has the next
      * entries.
      */
     boolean hasOutdatedSnapshot(LogIndex base) {
@@ -126,15 +127,14 @@ final class Progress {
     }
 
     /**
-     * Keeps entries for the next snapshot, which the peer may already have begun, and twice as many as for the last
-     * one.
+     * Doubles the retention limit and retains entries for the next snapshot, which the peer may already be fetching.
      */
     void holdMore(LogIndex from) {
         holdFrom = from;
         maxHeldBytes = Math.min(MAX_HELD_BYTES, 2 * maxHeldBytes);
     }
 
-    /** Stops keeping log entries that the peer has, and all entries once it lacks at most {@code slack} of them. */
+    /** Releases the retained entries that the peer now has, or all of them once it is within {@code slack} entries. */
     void releaseHeld(LogIndex last, long slack) {
         if (holdFrom != null && mode == Mode.REPLICATE) {
             holdFrom = match.plus((int) Math.min(Integer.MAX_VALUE, slack)).compareTo(last) >= 0
@@ -145,8 +145,8 @@ final class Progress {
     }
 
     /**
-     * The peer's log does not agree yet. If the peer names an earlier index, the next message is sent immediately,
-     * otherwise after a pause.
+     * Handles a rejected append. Probes again immediately if the peer's hint moves the search back, otherwise after a
+     * delay.
      */
     void rejected(LogIndex tryFrom) {
         var from = LogIndex.max(tryFrom, match.next());

@@ -37,7 +37,7 @@ public final class RaftLog {
     private Membership baseMembership = Membership.NONE;
     /** The entries after the base, in order. The first one has the index base + 1. */
     private final ArrayList<Slot> slots = new ArrayList<>();
-    /** The changes of membership after the base, by log index. */
+    /** The membership changes after the base, by log index. */
     private final TreeMap<LogIndex, Membership> memberships = new TreeMap<>();
     /** Every entry after this one has its command; base <= evictedTo. */
     private LogIndex evictedTo = LogIndex.ZERO;

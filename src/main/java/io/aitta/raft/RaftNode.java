@@ -36,7 +36,7 @@ public final class RaftNode {
     private final Jitter jitter;
     private final SnapshotReceiver snapshots;
     private Status.Role role = Status.Role.FOLLOWER;
-    /** The primary of the durable term, once heard of. */
+    /** The primary of the persisted term, if known. */
     private Optional<NodeId> knownPrimary = Optional.empty();
     /**
      * The index up to which entries were released for applying; never after the end of the log. It only decreases with
@@ -49,7 +49,7 @@ public final class RaftNode {
     private LogIndex announcedCommit = LogIndex.ZERO;
     /** Until this time, this replica votes only for the primary to which it has promised a lease. */
     private long promiseUntil = Long.MIN_VALUE;
-    /** The time at which this replica starts an election, unless it hears of a primary before. */
+    /** When this replica starts an election, unless it hears from a primary first. */
     private long electionAt = NEVER;
 
     private int failedElections;
@@ -107,8 +107,8 @@ public final class RaftNode {
         announcedCommit = applied;
         boolean everHeardOfPrimary = state.term().isNewerThan(Term.ZERO);
         if (everHeardOfPrimary && !membership.voters().equals(List.of(self))) {
-            // The promises made before the crash are not known, so assume the longest one. Even a replica that does not
-            // know yet that it is a voter may have promised a lease to its primary.
+            // Lease promises are not persisted, so assume the longest possible one. Even a replica that does not yet
+            // know it is a voter may have made one.
             long lease = Math.max(config.leaseNanos(), state.ballot().leaseNanos());
             promiseUntil = nowNanos + lease + config.driftNanos();
         }
@@ -354,8 +354,8 @@ public final class RaftNode {
      */
     private boolean followSender(NodeId from, Term term, long leaseNanos, Ready ready, long now) {
         if (state.term().isNewerThan(term)) {
-            // The sending time is not returned. If the sender became primary again in our term, it could take this
-            // reply for a lease, even with a time from another process's clock.
+            // Do not echo the send time. If the sender became primary again in our term, it could mistake this reply
+            // for a lease grant, even though the time may come from another process's clock.
             ready.sendLate(from, new PeerMessage.AppendReply(state.term(), PrimaryRole.NO_ACK, false, LogIndex.ZERO));
             return false;
         }
@@ -373,7 +373,8 @@ public final class RaftNode {
         long promised = rules.promisedNanos(leaseNanos, config.leaseNanos());
         promiseUntil = Math.max(promiseUntil, now + promised + config.driftNanos());
         if (unreachable.contains(from)) {
-            // The message is accepted, but the failure detector will not report this node again if it falls silent.
+            // Accept the message, but keep an election scheduled: the sender is already marked unreachable, so the
+            // failure detector will not report it again.
             scheduleElection(now);
         }
         return true;
@@ -431,7 +432,7 @@ public final class RaftNode {
             becomeFollower(Optional.empty());
         }
         if (isKnownPrimary(from)) {
-            // The primary asks for votes, so it was restarted and is no longer primary.
+            // The primary is asking for votes, so it must have restarted and lost its role.
             knownPrimary = Optional.empty();
             scheduleElection(now);
         }
@@ -555,7 +556,7 @@ public final class RaftNode {
         }
     }
 
-    /** Enters a newer term that a peer's response shows, without voting in it. */
+    /** Advances to a newer term seen in a peer's response, without voting in it. */
     private boolean enterIfNewer(Term term, Ready ready, long now) {
         if (!term.isNewerThan(state.term())) {
             return false;
@@ -627,7 +628,7 @@ public final class RaftNode {
         var term = state.term().next();
         var log = state.log();
         ready.events().add(ballot(term, Optional.of(self)));
-        // Only after our own vote is durable.
+        // Request votes only after our own vote is durable.
         sendToVoters(new PeerMessage.RequestVote(term, log.lastIndex(), log.lastTerm(), transfer), ready.late());
     }
 
@@ -657,8 +658,8 @@ public final class RaftNode {
     }
 
     /**
-     * Schedules the next election. The voters start their elections one after the other, in their order, so that the
-     * others do not disturb the first one.
+     * Schedules the next election. Voters are staggered in preference order, so that they do not compete with the
+     * first.
      */
     private void scheduleElection(long earliest) {
         scheduleElection(earliest, state.membership());
@@ -750,13 +751,13 @@ public final class RaftNode {
     }
 
     /**
-     * Makes the survivors the whole group, with an entry in a new term in which nobody else can be primary. The
-     * election follows in the next term, when the lease that this replica has promised is over. It does not matter
-     * whether the other nodes can be reached: the topology has dropped their replicas, so they remove them.
+     * Forces the membership to the survivors, by appending an entry in a new term that can have no other primary. An
+     * election follows in the next term, once this replica's lease promise has expired. It does not matter whether the
+     * other nodes are reachable: the topology has dropped their replicas, so they will delete them.
      */
     private void recover(List<NodeId> survivors, Ready ready, long now) {
         var membership = state.membership();
-        // A learner's snapshot may be older than the entry that has added it.
+        // A learner's snapshot may predate the entry that added it.
         boolean areKnown =
                 survivors.stream().allMatch(node -> node.equals(self) ? !state.isBlank() : membership.contains(node));
         if (!survivors.contains(self) || !areKnown) {
@@ -814,7 +815,7 @@ public final class RaftNode {
         ready.events().add(new BinlogEvent.SnapshotInstalled(index, term, membership));
     }
 
-    /** Takes a checkpoint if the store has more on disk than at the last one, or if fewer entries must be kept. */
+    /** Takes a checkpoint if the store has advanced since the last one, or if more of the log can be trimmed. */
     private void storeFlushed(Input.StoreFlushed flushed, Ready ready, long now) {
         var log = state.log();
         var index = flushed.index();

@@ -9,7 +9,7 @@ import java.util.List;
  *
  * <ol>
  *   <li>Carry out {@link #before}, and send {@link #early}.
- *   <li>Make {@link #events} durable, all or none, and apply them by {@link PersistentState#evolve}.
+ *   <li>Persist {@link #events} atomically, and apply them with {@link PersistentState#evolve}.
  *   <li>Send {@link #late}, and carry out {@link #effects}.
  * </ol>
  *

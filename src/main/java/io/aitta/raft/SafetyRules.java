@@ -20,7 +20,7 @@ public class SafetyRules {
         return !own.equals(Membership.NONE);
     }
 
-    /** Raft 3.4: one vote a term. */
+    /** Raft 3.4: one vote per term. */
     protected boolean voteIsFree(Optional<NodeId> votedFor, NodeId candidate) {
         return votedFor.isEmpty() || votedFor.get().equals(candidate);
     }
@@ -32,8 +32,8 @@ public class SafetyRules {
     }
 
     /**
-     * A log that ends in an earlier recovery epoch may belong to a replica that was dropped when the new one began. As
-     * primary it would restore the state before the recovery.
+     * A log that ends in an earlier recovery epoch may belong to a replica that was dropped when the new one started.
+     * As primary it would restore the state before the recovery.
      */
     protected boolean mayLead(Term term, Term lastOfLog) {
         return !lastOfLog.isOfEarlierRecoveryEpochThan(term);
@@ -90,8 +90,8 @@ public class SafetyRules {
     }
 
     /**
-     * Raft 4.1 with the correction of 2015: a change of membership may begin only when the previous change and an entry
-     * of the primary's own term are both committed.
+     * Raft 4.1 with the correction of 2015: a membership change may start only when the previous change and an entry of
+     * the primary's own term are both committed.
      */
     protected boolean changeMayBegin(LogIndex lastChange, LogIndex termStart, LogIndex commit) {
         return !lastChange.isAfter(commit) && !termStart.isAfter(commit);

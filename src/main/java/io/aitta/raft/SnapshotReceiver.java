@@ -28,8 +28,8 @@ final class SnapshotReceiver {
      */
     private Optional<LogIndex> minIndex = Optional.empty();
     /**
-     * The random number of the request for a snapshot after the disk was restored; 0 if there is no such request. An
-     * offer with another number may be older than the request.
+     * The random id of the snapshot request made after a disk restore, or 0 if there is none. An offer with a different
+     * id may predate the request.
      */
     private long requestId;
 
@@ -48,7 +48,7 @@ final class SnapshotReceiver {
         return diverged || isDiskRestored();
     }
 
-    /** The number that tells the primary which request to respond to; 0 if there is no request. */
+    /** The request id for the primary to echo, or 0 if there is no request. */
     long requestId() {
         return requestId;
     }
@@ -67,12 +67,14 @@ final class SnapshotReceiver {
         diverged = true;
     }
 
-    /** The primary of a newer term was heard of. It may not know yet that this replica has no data. */
+    /**
+     * Called on first contact with the primary of a newer term, which may not know yet that this replica has no data.
+     */
     void onNewPrimary() {
         minIndex = Optional.empty();
     }
 
-    /** Responds to an offer of the current primary, and fetches the snapshot if it is of use. */
+    /** Responds to an offer from the current primary, and fetches the snapshot if needed. */
     void onOffer(NodeId from, PeerMessage.SnapshotOffer offer, LogIndex commit, Ready ready) {
         // If our commit index is from an earlier recovery epoch, the logs may or may not agree up to it.
         diverged |= isOfEarlierRecoveryEpoch(commit, offer.term());

@@ -32,7 +32,7 @@ public record Status(
         PRE_CANDIDATE,
         CANDIDATE,
         PRIMARY,
-        /** The disk was restored to an earlier state. The replica gives no vote until it has installed a snapshot. */
+        /** The disk was restored to an earlier state. The replica cannot vote until it has installed a snapshot. */
         DISK_RESTORED
     }
 
@@ -53,7 +53,7 @@ public record Status(
     }
 
     /**
-     * The time when the lease began: the sending time of the message that the voters have acknowledged.
+     * When the lease started: the send time of the message that the voters have acknowledged.
      *
      * @param leaseNanos the length of the lease
      * @return {@link Long#MAX_VALUE} if the lease never ends, {@link Long#MIN_VALUE} if there is none

@@ -4,7 +4,7 @@ package io.aitta.raft;
  * The number of an election in a replica group. At most one primary is elected in a term. 0 is before the first
  * election.
  *
- * <p>Each forced recovery of a group begins a new recovery epoch, the next {@value #TERMS_OF_A_RECOVERY_EPOCH} terms.
+ * <p>Each forced recovery of a group starts a new recovery epoch, the next {@value #TERMS_OF_A_RECOVERY_EPOCH} terms.
  * Replicas in a later recovery epoch ignore messages of earlier ones. So if a lost majority comes back, it cannot bring
  * the group back to its own terms.
  */
@@ -24,9 +24,9 @@ public record Term(long value) implements Comparable<Term> {
     }
 
     /**
-     * The first term of the next recovery epoch for a replica. If two replicas begin it independently, their terms have
-     * the order of the last terms in their logs. The terms are equal only if the last terms are, and then two logs of
-     * the same length are the same.
+     * The first term of the next recovery epoch. If two replicas start that epoch independently, their new terms are
+     * ordered like the last terms of their logs. They are equal only if the last terms are, in which case logs of equal
+     * length are identical.
      */
     public Term inNextRecoveryEpoch(Term lastOfLog) {
         return new Term(

@@ -49,7 +49,7 @@ interface AdminCommandSender {
         throw ApiException.outcomeUnknown(((OrchestratorReply.Unknown) response).message(), call.isExpired());
     }
 
-    /** @param reason as the orchestrator names it */
+    /** @param reason the reason that the orchestrator returned */
     static ApiException rejected(ErrorReason reason, String message) {
         if (reason == ErrorReason.PARTITION_NOT_FOUND) {
             return AdminValidator.noSuchPartition(message);

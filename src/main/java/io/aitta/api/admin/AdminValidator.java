@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
 
 /**
  * Validation shared by all methods of the Admin service. Changes are rejected here only if they can never be valid. The
- * orchestrator decides whether they fit the topology, because this node's topology may be outdated. Requests that only
- * read are checked against this node's topology.
+ * orchestrator decides whether they are valid for the current topology, because this node's topology may be outdated.
+ * Requests that only read are checked against this node's topology.
  */
 final class AdminValidator {
     private static final int NODES_SHOWN = 10;
@@ -31,15 +31,12 @@ final class AdminValidator {
         return noSuchPartition(Optional.empty(), message);
     }
 
-    /**
-     * The error for a partition that a request names by its number. Unlike for a request to a key, a retry would fail
-     * too.
-     */
+    /** The error for a partition number that does not exist. Unlike for a key request, it is not retryable. */
     private static ApiException noSuchPartition(Optional<String> field, String message) {
         return new ApiException(Code.NOT_FOUND, ErrorReason.PARTITION_NOT_FOUND, message, field, 0, Map.of());
     }
 
-    /** @throws ApiException if no table can have that name. Names of system tables are accepted */
+    /** @throws ApiException if the name is invalid. Names of system tables are accepted */
     static void tableName(String name) {
         if (!TableNames.isLegal(name) && !TableNames.isSystem(name)) {
             throw TableNames.illegal(name);
@@ -58,7 +55,7 @@ final class AdminValidator {
     }
 
     /**
-     * @throws ApiException if no table can have this partition, or if this node knows the table and it has fewer
+     * @throws ApiException if the partition number is invalid, or if this node knows the table and it has fewer
      *     partitions
      */
     static void partition(Topology topology, String table, int partition) {
@@ -89,7 +86,7 @@ final class AdminValidator {
                         () -> noSuchPartition("there is no partition " + partition + " of a table '" + table + "'"));
     }
 
-    /** @throws ApiException if no node can have that id */
+    /** @throws ApiException if the id is invalid */
     static NodeId nodeId(Topology topology, String field, String id) {
         try {
             return new NodeId(id);

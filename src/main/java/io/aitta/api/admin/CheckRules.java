@@ -49,10 +49,10 @@ final class CheckRules {
     /** The maximum lag in log entries of a healthy replica. Under load, every replica lags a little. */
     static final long MAX_LAG = 1_000;
 
-    /** Clocks may differ by this much. Keys expire by the primary's clock, and the primary can change. */
+    /** The tolerated clock skew. It matters because expiry uses the primary's clock, and the primary can change. */
     static final long MAX_CLOCK_DIFFERENCE_MILLIS = 500;
 
-    /** Beyond this difference, a node rejects sessions that began by another node's clock. */
+    /** Beyond this skew, a node rejects sessions whose start time came from another node's clock. */
     static final long CRITICAL_CLOCK_DIFFERENCE_MILLIS = 60_000;
 
     private static final long MIB = 1 << 20;
@@ -114,7 +114,7 @@ final class CheckRules {
         cluster.partitions().forEach(this::partition);
     }
 
-    /** Reports only what the nodes that were reached have said about themselves. */
+    /** Reports only the findings that the reachable nodes have about themselves. */
     private void minority(MinorityView view) {
         add(
                 CHECK_VERDICT_CRITICAL,
@@ -166,7 +166,7 @@ final class CheckRules {
                     case DISK_HUNG -> ". Repair the disk, or stop the node";
                     case DISK_SLOW -> ". Repair the disk, or move the node's replicas away: aitta node drain " + node;
                     case CORRUPT -> ". Check its disk and its log, and stop no other node until it is repaired";
-                    // Their messages say what to do, or that the node recovers by itself.
+                    // The messages of these faults already say what to do, or that the node recovers on its own.
                     case ISOLATED, REMOVED -> "";
                 };
         add(CHECK_VERDICT_DEGRADED, CHECK_KIND_NODE, fault.message() + advice).setNode(node.value());
@@ -312,7 +312,7 @@ final class CheckRules {
             default -> {}
         }
         long voters = primaries + with(partition, Role.ROLE_SECONDARY);
-        // A cluster of one node is complete with one replica. Its tables want more in case it grows.
+        // One replica is enough in a single-node cluster. Its tables ask for more only in case the cluster grows.
         if (voters < partition.getReplicasWanted() && cluster.topology().nodes().size() > 1) {
             about(
                     CHECK_VERDICT_DEGRADED,

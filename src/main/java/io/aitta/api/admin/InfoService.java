@@ -24,7 +24,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * Reports load, latency and capacity, from the topology and from the reports of all nodes. Thread-safe.
  *
- * @param slowThreshold the duration from which this node counts a request as slow
+ * @param slowThreshold requests that take at least this long count as slow
  */
 record InfoService(TopologyView view, TopologySource messages, LiveStateCollector live, Duration slowThreshold) {
     private static final int DEFAULT_SLOW_LIMIT = 100;

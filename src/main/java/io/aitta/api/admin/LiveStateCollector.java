@@ -29,10 +29,10 @@ import java.util.function.Predicate;
 
 /**
  * Asks the nodes for the current state of their replicas, all at the same time. Nodes that do not respond in time are
- * left out. Thread-safe.
+ * omitted. Thread-safe.
  */
 record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
-    /** A node that does not respond within this time is left out, even if the deadline is later. */
+    /** A node that does not respond within this time is omitted, even if the deadline is later. */
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     /** The reports of the nodes that responded. */

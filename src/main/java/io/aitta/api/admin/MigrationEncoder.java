@@ -18,7 +18,7 @@ import java.util.Optional;
  * and from the report of the node that receives the replica.
  */
 final class MigrationEncoder {
-    /** The progress when the snapshot transfer is complete. The rest is for the changes since then. */
+    /** The progress reported when the snapshot transfer completes. The remainder is for catching up. */
     private static final int SNAPSHOT_PERCENT = 90;
 
     private MigrationEncoder() {}
@@ -158,7 +158,7 @@ final class MigrationEncoder {
         return obstacle(move, report.get());
     }
 
-    /** The reason why the next step must wait; empty if the step is in progress, which the phase shows. */
+    /** Why the next step must wait; empty if the step is in progress, which the phase shows. */
     private static String obstacle(Move move, PartitionReport group) {
         boolean isProgressing = group.transferring()
                 || !group.settled()

@@ -9,8 +9,8 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The view of a node that reaches no majority of the cluster's nodes. Such a node cannot tell whether the others are
- * down or it is cut off from them, so it must not report their state, or that of their partitions, as a fact.
+ * The view of a node that cannot reach a majority of the cluster's nodes. Such a node cannot tell whether the others
+ * are down or it is cut off from them, so it must not report their state, or that of their partitions, as a fact.
  */
 record MinorityView(List<NodeId> reached, List<NodeId> unreached) {
     private static final int MAX_NAMED = 10;

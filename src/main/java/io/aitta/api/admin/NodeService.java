@@ -60,7 +60,7 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
     }
 
     /**
-     * Returns the most recently removed nodes, the newest last. A node is left out if a node in {@code now} has its id.
+     * Returns the most recently removed nodes, the newest last. A node is omitted if a node in {@code now} has its id.
      */
     static List<Node> removedNodes(Topology topology, io.aitta.proto.v1.Topology now) {
         // The topology lists removed data directories. Several of them may have had the same node id, and a present

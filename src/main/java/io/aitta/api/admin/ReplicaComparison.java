@@ -154,7 +154,7 @@ record ReplicaComparison(
                 .filter(digest -> digest.state() == Digest.State.DONE)
                 .toList();
         done.forEach(digest -> holders.merge(digest, 1, Integer::sum));
-        // The first of equals wins: max() would take the last.
+        // On a tie, the first one wins.
         return done.stream()
                 .distinct()
                 .sorted(Comparator.comparing((Digest digest) -> holders.get(digest))

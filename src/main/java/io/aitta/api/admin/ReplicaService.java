@@ -268,7 +268,8 @@ record ReplicaService(
                 topology.partition(command.table(), command.partition()).orElse(null);
         NodeId to = command.to().orElseThrow();
         var budget = new DiskBudget(capacity, topology);
-        // The orchestrator may know a newer table, and gives a better reason if the node has a replica already.
+        // Leave the other cases to the orchestrator: it may know a newer table, and has a better error if the node
+        // already has a replica.
         if (partition != null && !partition.isHeldBy(to) && !budget.fits(partition.id(), to)) {
             throw ApiException.of(
                     ErrorReason.NOT_ENOUGH_SPACE,
@@ -407,9 +408,9 @@ record ReplicaService(
     }
 
     /**
-     * Chooses the replica that continues a partition if the administrator names none. It is the one with the newest
-     * log, by the rule of elections: the term of the last entry decides, then the length. A longer log with an older
-     * last term may lack committed entries. If logs are equal, a voter wins, then the replica with the newest term.
+     * Chooses the surviving replica if the administrator does not specify one. It picks the most up-to-date log, as an
+     * election would: by last term, then by length, because a longer log with an older last term may lack committed
+     * entries. Ties go to a voter, then to the replica with the highest term.
      *
      * @return empty if no usable replica has responded
      */

@@ -17,9 +17,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
-/**
- * Keeps the topology as a message of the API, and renews it when the topology or a node's state changes. Thread-safe.
- */
+/** Caches the topology as an API message, and rebuilds it when the topology or a node's state changes. Thread-safe. */
 public final class TopologyMessageCache implements TopologySource, AutoCloseable {
     private final TopologyView view;
     private final ClusterHealth health;
@@ -90,7 +88,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
                 .orElse(node);
     }
 
-    /** Clients follow the endpoints in the topology, which would lead them from a copy to the original cluster. */
+    /** Hides old endpoints, which would lead the clients of a cloned cluster to the original one. */
     private Node withoutOldEndpoints(Node node) {
         String address = node.getClusterEndpoint();
         boolean isOld = forgottenAddresses.contains(address)

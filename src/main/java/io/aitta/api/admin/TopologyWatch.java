@@ -41,12 +41,12 @@ final class TopologyWatch {
         do {
             offered = topology.current();
             queue.offer(offered);
-            // A newer one that came in between may have been dropped for this one.
+            // This offer may have displaced a newer topology that arrived concurrently, so check again.
         } while (offered != topology.current());
         return NotUsed.getInstance();
     }
 
-    /** Sends each topology once and in order, even if the first change overtakes the current topology. */
+    /** Sends each topology once and in order, even if an update arrives before the initial topology. */
     private Creator<Function<Topology, Iterable<Topology>>> changesAbove(long knownEpoch, boolean differences) {
         return () -> {
             var sent = new Object() {

@@ -41,7 +41,10 @@ final class PartitionReader {
     static final int RECORD_BYTES = 256 << 10;
 
     private static final int RECORD_ROWS = 8_192;
-    /** The maximum size of the hash fields in one event, because one request restores them. A larger field is alone. */
+    /**
+     * The maximum size of the hash fields in one event, because one request restores them. A larger field gets its own
+     * event.
+     */
     private static final int FIELDS_BYTES = 64 << 10;
 
     private final PartitionAccess partitions;
@@ -109,7 +112,7 @@ final class PartitionReader {
     private CompletionStage<Void> changes() {
         long after = position == null ? earlier.get().getIndex() : index;
         if (after < 0) {
-            // A negative index belongs to no log.
+            // A negative index cannot be a valid log position.
             return scanInstead();
         }
         return partitions

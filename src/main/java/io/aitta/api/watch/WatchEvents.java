@@ -8,7 +8,7 @@ import io.aitta.proto.v1.WatchResponse;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Converts changes to events of the API. */
+/** Converts changes to API events. */
 final class WatchEvents {
     /** The approximate maximum size of the events in a response. A single event may be larger and is sent alone. */
     static final int RESPONSE_BYTES = 256 << 10;

@@ -27,7 +27,7 @@ public record WatchService(ChangeAccess changes, Routing routing, RequestValidat
      * The target of a watch.
      *
      * @param partitions the watched ones, ascending; at least one
-     * @param from the position to begin from; empty: now
+     * @param from the position to start from; empty: now
      */
     record Watched(TableRoutes table, List<PartitionId> partitions, KeySpan span, Optional<WatchToken> from) {}
 

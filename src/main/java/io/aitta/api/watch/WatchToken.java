@@ -21,7 +21,7 @@ import java.util.zip.CRC32C;
 /**
  * The position of a watch. Clients get it as opaque bytes: a version, a checksum of the rest and of the table's name,
  * the cluster, the table's epoch and partition count, and the log index of each watched partition. With these the node
- * detects a token of another cluster or table, whose indexes mean nothing here.
+ * detects a token of another cluster or table, whose indexes would be meaningless here.
  *
  * @param indexes by partition; at least one
  */
@@ -38,7 +38,7 @@ record WatchToken(TableRoutes table, SortedMap<Integer, Long> indexes) {
             out.writeUInt32NoTag(table.partitions());
             out.writeUInt32NoTag(indexes.size());
             for (var place : indexes.entrySet()) {
-                // If the whole table is watched, the partition numbers are left out.
+                // If the whole table is watched, the partition numbers are omitted.
                 if (indexes.size() < table.partitions()) {
                     out.writeUInt32NoTag(place.getKey());
                 }

@@ -28,7 +28,7 @@ public class Arguments {
         return bytes(position).toStringUtf8();
     }
 
-    /** Returns an argument in capital letters, to compare it with the name of an option. */
+    /** Returns an argument in upper case, for matching option names. */
     public String word(int position) {
         return bytes(position).toString(StandardCharsets.ISO_8859_1).toUpperCase(Locale.ROOT);
     }
@@ -43,7 +43,7 @@ public class Arguments {
                 .orElseThrow(() -> new RedisException("ERR value is not an integer or out of range"));
     }
 
-    /** All arguments from one on. */
+    /** The arguments from {@code position} onwards. */
     public List<ByteString> from(int position) {
         return arguments.subList(position, size());
     }

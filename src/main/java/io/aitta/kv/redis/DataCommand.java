@@ -9,14 +9,13 @@ import io.aitta.proto.record.v1.TableSettings;
 import java.util.List;
 
 /**
- * A Redis command on keys: a function, and what the node must know to get it to the keys. {@link DataCommands} lists
- * them all.
+ * A Redis data command: its implementation, and the metadata needed to route it. {@link DataCommands} lists them all.
  */
 public final class DataCommand {
     /** What a command does to its keys. */
     public enum Access {
         READ,
-        /** Reads nothing but its key's value, and returns it. The store reads the values of such commands together. */
+        /** Only reads and returns the value of its key. The store batches such reads. */
         READ_VALUE,
         /** Writes, but cannot make the data larger, so it is allowed when a disk is nearly full. */
         SHRINK,
@@ -24,28 +23,30 @@ public final class DataCommand {
     }
 
     /**
-     * How a command with keys in several partitions is divided. Each key takes the arguments up to the next key with it.
-     * The replies are merged: see {@link Replies#merge}.
+     * How a command with keys in several partitions is divided. Each key takes the arguments up to the next key with
+     * it. The replies are merged: see {@link Replies#merge}.
      */
     public enum Split {
         /** Its keys must share a partition. */
         NEVER,
-        /** One command for each key, in their order. */
+        /** One command for each key, in order. */
         BY_KEY,
         /** One command for each partition, if that fits into a log entry; otherwise one for each key. */
         BY_PARTITION
     }
 
     /**
-     * Checks the arguments, and returns the work on the keys. The node that receives a command calls it too and drops
-     * the result, so wrong arguments cost neither a message nor a log entry.
+     * Validates the arguments and returns the action to run. The receiving node also calls this and discards the
+     * result, so invalid arguments are rejected before they cost a message or a log entry.
      */
     @FunctionalInterface
     interface Definition {
         Action prepare(Invocation call);
     }
 
-    /** Throws {@link Rejected} or {@link RedisException} only before its first write, since MULTI undoes nothing. */
+    /**
+     * Throws {@link Rejected} or {@link RedisException} only before its first write, since MULTI does not roll back.
+     */
     @FunctionalInterface
     interface Action {
         RedisReply run(KeySpace keys) throws Rejected;
@@ -95,7 +96,7 @@ public final class DataCommand {
         return split;
     }
 
-    /** This command with arguments, which do not include its name. */
+    /** Builds an invocation of this command. The arguments exclude the command name. */
     public RedisCommand with(List<ByteString> arguments) {
         return RedisCommand.newBuilder()
                 .addArguments(nameBytes)
@@ -103,7 +104,7 @@ public final class DataCommand {
                 .build();
     }
 
-    /** @throws RedisException if the arguments are wrong, whatever the keys hold */
+    /** @throws RedisException if the arguments are invalid, whatever the keys hold */
     public void check(RedisCommand command, TableSettings table, long nowMillis) {
         prepare(command, table, nowMillis);
     }

@@ -135,7 +135,8 @@ public final class DataCommands {
     }
 
     /**
-     * Runs a {@link #isComplete complete} request. The error of a command is its reply, and does not stop a transaction.
+     * Runs a {@link #isComplete complete} request. The error of a command is its reply, and does not stop a
+     * transaction.
      *
      * @throws Rejected if the reply of a transaction is too large. The caller must undo its writes
      */

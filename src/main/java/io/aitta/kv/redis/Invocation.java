@@ -22,7 +22,7 @@ final class Invocation extends Arguments {
         return table;
     }
 
-    /** The time to live of a new key, unless the command names one; 0: it never expires. */
+    /** The time to live of a new key, unless the command specifies one; 0 if it never expires. */
     long defaultTimeToLiveMillis() {
         return table.getDefaultTimeToLiveMillis();
     }
@@ -62,7 +62,7 @@ final class Invocation extends Arguments {
         return bytes(position);
     }
 
-    /** Reads an option such as EX and its number, as a time in milliseconds since 1970. */
+    /** Reads an option such as EX and its number, as a time in Unix milliseconds. */
     long expiryOption(int position) {
         if (!hasAfter(position)) {
             throw RedisException.syntax();
@@ -85,7 +85,7 @@ final class Invocation extends Arguments {
     }
 
     /**
-     * Reads a time, in milliseconds since 1970. Numbers up to 0 become 1, because 0 means never.
+     * Reads a time, in Unix milliseconds. Numbers up to 0 become 1, because 0 means never.
      *
      * @param isRelative whether the number counts from now
      */

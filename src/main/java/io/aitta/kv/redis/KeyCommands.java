@@ -49,7 +49,7 @@ final class KeyCommands {
         };
     }
 
-    /** Removes all keys of the table that the client has selected. Other tables stay as they are. */
+    /** Removes all keys of the table that the client has selected. Other tables are not affected. */
     static Action flush(Invocation call) {
         if (call.size() > 2 || call.size() == 2 && !Set.of("ASYNC", "SYNC").contains(call.word(1))) {
             throw RedisException.syntax();
@@ -206,7 +206,7 @@ final class KeyCommands {
                 .orElse(Replies.NIL);
     }
 
-    /** The encoding that Redis would use. Here all values are stored alike. */
+    /** The encoding that Redis would report. Aitta stores all values the same way. */
     private static String encoding(StoredValue value) {
         if (value.getFields() > 0) {
             return "hashtable";

@@ -9,7 +9,7 @@ public final class RedisException extends RuntimeException {
 
     private final ErrorReason reason;
 
-    /** @param text the error text of Redis, which begins with a code, such as ERR */
+    /** @param text the error text of Redis, which starts with a code, such as ERR */
     public RedisException(String text) {
         this(ErrorReason.MALFORMED_REQUEST, text);
     }
@@ -39,14 +39,14 @@ public final class RedisException extends RuntimeException {
                 String.format(Locale.ROOT, "ERR %s exceeds maximum allowed size (%,d bytes)", what, limit));
     }
 
-    /** Gives an error of this store the code and the text that Redis has for a similar one. */
+    /** Maps an Aitta error to the code and text of the closest Redis error. */
     public static String text(ErrorReason reason, String message) {
         return switch (reason) {
             case WRONG_TYPE -> "WRONGTYPE Operation against a key holding the wrong kind of value";
             case NOT_A_NUMBER -> "ERR value is not an integer or out of range";
             case OVERFLOW -> "ERR increment or decrement would overflow";
             case VALUE_TOO_LARGE -> "ERR string exceeds maximum allowed size (" + message + ")";
-            // Clients of a cluster retry these.
+            // Redis Cluster clients retry these errors.
             case NO_QUORUM, NO_PRIMARY, STOPPING, DISK_STALLED, PARTITION_NOT_FOUND -> "CLUSTERDOWN " + message;
             case OVERLOADED, SESSION_FULL, QUOTA_EXCEEDED, TOO_STALE -> "TRYAGAIN " + message;
             case DISK_FULL -> "OOM " + message;

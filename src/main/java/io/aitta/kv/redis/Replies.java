@@ -7,7 +7,9 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Optional;
 
-/** Makes the replies of commands. They are values, which the Redis port writes in the client's protocol version. */
+/**
+ * Builds command replies. They are protocol-independent; the Redis server encodes them in the client's RESP version.
+ */
 public final class Replies {
     public static final RedisReply OK = status("OK");
     public static final RedisReply NIL = of(Kind.NIL).build();
@@ -30,7 +32,7 @@ public final class Replies {
                 .build();
     }
 
-    /** An error of this store: see {@link RedisException#text}. */
+    /** The reply for an Aitta error. See {@link RedisException#text}. */
     public static RedisReply error(ErrorReason reason, String message) {
         return error(new RedisException(reason, RedisException.text(reason, message)));
     }
@@ -56,14 +58,14 @@ public final class Replies {
         return of(Kind.ARRAY);
     }
 
-    /** Its elements are names, each followed by its value. */
+    /** A map reply, whose elements alternate between names and values. */
     public static RedisReply.Builder map() {
         return of(Kind.MAP);
     }
 
     /**
-     * Merges the replies to the parts of a command: integers are added, and arrays and maps are concatenated. Of other
-     * replies the last one counts.
+     * Merges the replies to the parts of a command: integers are added, and arrays and maps are concatenated. For other
+     * types, the last reply wins.
      *
      * @param parts at least one
      */

@@ -74,7 +74,7 @@ final class StringCommands {
         private ByteString expected;
         private boolean returnsPrevious;
         private boolean keepsExpiry;
-        /** 0: the command names no time. */
+        /** 0 if the command specifies no expiry. */
         private long expiresAtMillis;
 
         SetCommand(Invocation call) {

@@ -5,7 +5,7 @@ import java.net.BindException;
 import java.net.UnknownHostException;
 import java.nio.channels.UnresolvedAddressException;
 
-/** Explains in a sentence why a port cannot be opened. */
+/** Turns a bind failure into a readable error message. */
 public final class BindFailures {
     private BindFailures() {}
 

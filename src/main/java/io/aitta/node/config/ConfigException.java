@@ -1,8 +1,8 @@
 package io.aitta.node.config;
 
 /**
- * Something that the operator has set cannot work, such as a key, an option, a port or a directory. The message is a
- * sentence that says what is wrong and what would be right. It is printed without a stack trace.
+ * An invalid setting, option, port or directory. The message says what is wrong and how to fix it, and is printed
+ * without a stack trace.
  */
 public sealed class ConfigException extends RuntimeException permits ResourceUnavailableException {
     private static final long serialVersionUID = 1L;

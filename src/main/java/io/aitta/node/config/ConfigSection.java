@@ -9,8 +9,8 @@ import java.util.Locale;
 import java.util.function.Function;
 
 /**
- * Reads the keys of one section, such as {@code aitta.grpc}, with their types and ranges. If a value is invalid, it throws a
- * {@link ConfigException} that says where the value was set and what would be right. Immutable.
+ * Reads the keys of one section, such as {@code aitta.grpc}, with their types and ranges. If a value is invalid, it
+ * throws a {@link ConfigException} that says where the value was set and what is allowed. Immutable.
  */
 public final class ConfigSection {
     private final Config root;
@@ -55,7 +55,7 @@ public final class ConfigSection {
         return between(min, max, key, right, root::getBytes);
     }
 
-    /** A time such as {@code 5 s}. */
+    /** A duration such as {@code 5 s}. */
     public Duration duration(String key, Duration min, Duration max) {
         String right = "a time from " + spell(min) + " to " + spell(max) + ", such as \"" + spell(max) + "\"";
         return between(min, max, key, right, root::getDuration);
@@ -66,7 +66,8 @@ public final class ConfigSection {
     }
 
     /**
-     * Fails with the name of {@code key} and the right value unless {@code holds}. For conditions on several values.
+     * Throws unless {@code holds}, naming the key and the expected value. Use it for constraints that span several
+     * settings.
      */
     public void require(boolean holds, String key, String right) {
         if (!holds) {
@@ -97,7 +98,7 @@ public final class ConfigSection {
         return full + " = " + value.unwrapped() + " (" + where(value.origin()) + ")";
     }
 
-    /** The place where a value was set: FILE:LINE, or what else is known. */
+    /** Where a value was set: FILE:LINE if known, otherwise a description of its origin. */
     static String where(ConfigOrigin origin) {
         if (origin.filename() != null) {
             return origin.filename() + ":" + origin.lineNumber();

@@ -19,12 +19,12 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * A node's data directory. Only one process can use it, because two processes would destroy the binlog. The lock belongs to
- * the operating system, so a killed process leaves nothing to clean up. The node's identity is created with the directory,
- * and is on disk before the node uses it.
+ * A node's data directory. Only one process can use it, because two processes would destroy the binlog. The lock
+ * belongs to the operating system, so a killed process leaves nothing to clean up. The node's identity is created with
+ * the directory, and is on disk before the node uses it.
  */
 public final class DataDirectory implements AutoCloseable {
-    /** The permissions of new directories for data. With those of most systems, every user of the machine could read it. */
+    /** Owner-only permissions for new data directories. The default on most systems is world-readable. */
     public static final FileAttribute<?> OF_OWNER =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
 
@@ -107,7 +107,7 @@ public final class DataDirectory implements AutoCloseable {
     private static NodeIdentity identity(Path directory, Optional<NodeId> wanted) throws IOException {
         Path file = directory.resolve("node.json");
         if (!Files.exists(file)) {
-            // Looks for files, because an empty subdirectory may be a place where a disk is mounted.
+            // Check for files, because an empty subdirectory may just be a mount point.
             if (Files.exists(directory.resolve("store/CURRENT"))
                     || Files.exists(directory.resolve("journal/segments.manifest"))
                     || Files.exists(directory.resolve("journal/journal.mv.db"))) {

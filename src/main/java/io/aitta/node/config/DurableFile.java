@@ -9,8 +9,8 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
 /**
- * Writes files that survive a power failure. A file is written under another name, fsynced and then renamed, so there
- * is always either the old or the new version, and never half of one.
+ * Writes files that survive a power failure. A file is written under a temporary name, fsynced and then renamed, so
+ * there is always either the old or the new version, and never a partial one.
  */
 public final class DurableFile {
     private DurableFile() {}
@@ -29,7 +29,7 @@ public final class DurableFile {
         rename(fresh, file);
     }
 
-    /** Gives a file or directory, whose content is on disk already, another name in the same directory. */
+    /** Durably renames a file or directory within its parent. Its content must already be synced. */
     public static void rename(Path from, Path to) throws IOException {
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
         syncDirectory(to.toAbsolutePath().getParent());

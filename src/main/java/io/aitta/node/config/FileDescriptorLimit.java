@@ -4,11 +4,11 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
 
 /**
- * The maximum number of files and connections that this process can have open, and how they are shared. Clients cannot take
- * those that the disk and other nodes need. Java has already raised the soft limit to the hard limit.
+ * Divides up the process's file descriptor limit, so that clients cannot starve storage or connections to other nodes.
+ * The JVM has already raised the soft limit to the hard limit.
  */
 public final class FileDescriptorLimit {
-    /** The files that the program itself needs: jars, logs and pipes. */
+    /** Descriptors reserved for the JVM itself: jars, logs and pipes. */
     private static final int OWN = 256;
 
     private FileDescriptorLimit() {}

@@ -8,7 +8,7 @@ import java.time.Duration;
  * @param port 0: any free port
  * @param connections the maximum number of client connections
  * @param defaultDeadline the deadline of requests that have none
- * @param maxDeadline longer deadlines are reduced to this
+ * @param maxDeadline longer deadlines are capped at this
  * @param idleTimeout the time after which a connection without traffic is closed
  * @param maxMessageBytes the maximum size of a request message; larger ones are not read
  */

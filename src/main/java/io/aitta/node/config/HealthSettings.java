@@ -3,11 +3,11 @@ package io.aitta.node.config;
 import java.time.Duration;
 
 /**
- * When a node reports that it is not healthy; the section {@code aitta.health}.
+ * The thresholds at which a node reports itself unhealthy; the section {@code aitta.health}.
  *
- * @param slowFsync a disk whose fsync is faster is never called slow
- * @param removeAfter a member that is unreachable for this time is removed from the Pekko cluster
- * @param hungAfter the node is not alive if a disk does not respond for this time
+ * @param slowFsync a disk whose fsync is faster is never considered slow
+ * @param removeAfter a member that is unreachable for this long is removed from the Pekko cluster
+ * @param hungAfter the node is not alive if a disk does not respond for this long
  * @param minFreeBytes the node is not ready if a disk has less free space
  * @param reserveBytes writes that add data are rejected if a disk has less free space; at least {@code minFreeBytes}
  */

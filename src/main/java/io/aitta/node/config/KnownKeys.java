@@ -12,8 +12,8 @@ import java.util.Optional;
 import org.jline.utils.Levenshtein;
 
 /**
- * The valid configuration keys, which are those in reference.conf. Without this check, a misspelt key would be ignored, and
- * the node would run with the default value.
+ * The valid configuration keys, which are those in reference.conf. Without this check, a misspelt key would be ignored,
+ * and the node would run with the default value.
  */
 final class KnownKeys {
     private static final String ROOT = "aitta";
@@ -31,8 +31,8 @@ final class KnownKeys {
      * Checks the keys that a user has set. Keys outside {@code aitta} belong to libraries and are not checked, unless a
      * top-level name looks like a misspelt {@code aitta}.
      *
-     * @throws ConfigException if a key is unknown, or is a value instead of a section or the reverse; it names the first
-     *     such key
+     * @throws ConfigException if a key is unknown, or is a value instead of a section or the reverse; it names the
+     *     first such key
      */
     void check(ConfigObject given) {
         for (var entry : given.entrySet()) {

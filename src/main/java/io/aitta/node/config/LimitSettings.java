@@ -1,8 +1,8 @@
 package io.aitta.node.config;
 
 /**
- * The limits for a single request, and for all requests of a node together; the section {@code aitta.limits}. reference.conf
- * describes each limit, and the error when it is exceeded.
+ * The limits for a single request, and for all requests of a node together; the section {@code aitta.limits}.
+ * reference.conf describes each limit, and the error when it is exceeded.
  *
  * @param memoryBytes the memory budget for all clients; 0: a quarter of the heap
  */

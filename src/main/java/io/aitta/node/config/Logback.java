@@ -4,8 +4,8 @@ import ch.qos.logback.classic.LoggerContext;
 import org.slf4j.LoggerFactory;
 
 /**
- * The logging backend of the {@code aitta} command. It is an optional dependency: an application that embeds a node keeps
- * its own backend and configuration.
+ * The logging backend of the {@code aitta} command. It is an optional dependency: an application that embeds a node
+ * keeps its own backend and configuration.
  */
 public final class Logback {
     private Logback() {}

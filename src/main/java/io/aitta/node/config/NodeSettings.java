@@ -17,12 +17,12 @@ import java.util.regex.Pattern;
  * @param id absent: the id in the data directory, or a new one
  * @param dataDir the directory for all data of the node
  * @param host the address that the node binds to, and by which others reach it
- * @param clusterPort the port for cluster membership and requests between nodes; 0: any free port
- * @param replicationPort the port for messages between replicas; 0: any free port
+ * @param clusterPort the port for cluster membership and requests between nodes; 0 means any free port
+ * @param replicationPort the port for messages between replicas; 0 means any free port
  * @param seeds HOST:PORT of cluster ports; empty: this node bootstraps a cluster, or waits to be joined
  * @param relocated whether the node may start at a new address without a node that it remembers among its seeds
  * @param zone the node's location; the replicas of a partition are spread over zones
- * @param weight the node's share of the replicas, compared with other nodes; 0: none
+ * @param weight the node's share of the replicas, compared with other nodes; 0 for none
  */
 public record NodeSettings(
         Optional<NodeId> id,
@@ -89,7 +89,7 @@ public record NodeSettings(
         return List.copyOf(seeds);
     }
 
-    /** Other nodes and clients read addresses by the same rules. */
+    /** Other nodes and clients parse addresses by the same rules. */
     private static boolean isHostAndPort(String text) {
         try {
             var address = new URI("aitta://" + text);

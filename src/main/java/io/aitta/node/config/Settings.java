@@ -14,8 +14,8 @@ import java.util.Optional;
 
 /**
  * All settings of a node, checked once when it starts. Each of these sources takes precedence over those before it:
- * reference.conf (all keys with explanations), application.conf (internal settings), the operator's file, overrides, and
- * command-line options. System properties outside {@code aitta} take precedence over all, as Pekko's users expect.
+ * reference.conf (all keys with explanations), application.conf (internal settings), the operator's file, overrides,
+ * and command-line options. System properties outside {@code aitta} take precedence over all, as Pekko's users expect.
  * Immutable.
  *
  * @param config the merged and resolved configuration, for the actor system and for packages that read sections with
@@ -28,7 +28,10 @@ public record Settings(
         RedisSettings redis,
         LimitSettings limits,
         Config config) {
-    /** The build moves application.conf here, so that it and that of an embedding application never merge. */
+    /**
+     * The build relocates application.conf to this path, so that it is not merged with that of an embedding
+     * application.
+     */
     private static final String WIRING = "aitta/application.conf";
     /** The keys that options of {@code serve} set. */
     private static final Map<String, String> FLAGS = Map.ofEntries(
@@ -46,7 +49,8 @@ public record Settings(
             Map.entry("--weight", "aitta.node.weight"));
 
     /**
-     * @throws ConfigException if a setting is wrong; the message has its key or flag, where it was set, and the allowed values
+     * @throws ConfigException if a setting is invalid; the message names its key or flag, where it was set, and the
+     *     allowed values
      */
     public static Settings load(ServeOptions options) {
         return load(options, "the command line");
@@ -56,7 +60,7 @@ public record Settings(
      * The settings of an embedded node.
      *
      * @param overrides keys and their values as text
-     * @throws ConfigException if a setting is wrong
+     * @throws ConfigException if a setting is invalid
      */
     public static Settings of(Map<String, String> overrides) {
         return load(new ServeOptions(Optional.empty(), Map.of(), overrides), "the node's settings");
@@ -94,7 +98,7 @@ public record Settings(
                 merged);
     }
 
-    /** These settings with other values for some keys. */
+    /** Returns a copy with the given keys overridden. */
     public Settings with(Map<String, ?> values) {
         return read(ConfigFactory.parseMap(values).withFallback(config));
     }

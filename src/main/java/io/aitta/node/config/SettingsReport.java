@@ -15,8 +15,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.regex.Pattern;
 
 /**
- * Lists the settings of a node for people, with the places where they were set and without secrets. It implements the
- * method {@code GetConfig} of the service {@code Http}.
+ * Lists a node's settings and where each was set, with secrets redacted. Implements {@code Http.GetConfig}.
  *
  * @param config the configuration of the running node
  */

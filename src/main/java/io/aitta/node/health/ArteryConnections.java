@@ -11,8 +11,9 @@ import org.apache.pekko.remote.artery.Association;
 import org.apache.pekko.stream.SharedKillSwitch;
 
 /**
- * Makes Pekko's remoting reopen its TCP connections to a node. Pekko offers no API for that, because it expects unreachable nodes to
- * be removed. So this class pulls the kill switches with which Artery closes idle connections. Thread-safe.
+ * Makes Pekko's remoting reopen its TCP connections to a node. Pekko offers no API for that, because it expects
+ * unreachable nodes to be removed. So this class pulls the kill switches with which Artery closes idle connections.
+ * Thread-safe.
  */
 public final class ArteryConnections {
     private static final int ORDINARY_STREAM = Association.OrdinaryQueueIndex();
@@ -36,8 +37,8 @@ public final class ArteryConnections {
     }
 
     /**
-     * Aborts the outbound connections to another actor system. The next message opens a new one. Ordinary messages that are in progress
-     * are lost; Pekko resends its system messages. Never blocks.
+     * Aborts the outbound connections to another actor system. The next message opens a new one. Ordinary messages that
+     * are in progress are lost; Pekko resends its system messages. Never blocks.
      */
     public void reopen(String address) {
         if (transport.isShutdown()) {

@@ -8,8 +8,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The health of all nodes, including this one, as this node sees it. It is not part of the topology: every node has its own view.
- * Thread-safe, never blocks.
+ * The health of all nodes, including this one, as this node sees it. It is not part of the topology: every node has its
+ * own view. Thread-safe, never blocks.
  */
 public interface ClusterHealth {
     enum NodeState {
@@ -51,8 +51,9 @@ public interface ClusterHealth {
     Optional<Fault> faultOf(NodeId node);
 
     /**
-     * Whether the node's replicas can vote and acknowledge: its replication connections work in both directions, and its disk does
-     * not hang. This does not depend on Pekko Cluster, so a node that was unreachable or removed counts as soon as it is back.
+     * Whether the node's replicas can vote and acknowledge: its replication connections work in both directions, and
+     * its disk does not hang. This does not depend on Pekko Cluster, so a node that was unreachable or removed counts
+     * as soon as it is back.
      */
     boolean isConnected(NodeId node);
 

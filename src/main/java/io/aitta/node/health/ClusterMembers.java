@@ -19,9 +19,9 @@ import org.apache.pekko.cluster.typed.Cluster;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * The members of the cluster, and those that this node cannot reach, according to the events received so far. The cluster's own
- * state may be newer or older. Pekko's public events do not say which node cannot reach a member, so this class uses an internal
- * event of Pekko, as Pekko's split brain resolver does. Not thread-safe.
+ * The members of the cluster, and those that this node cannot reach, according to the events received so far. The
+ * cluster's own state may be newer or older. Pekko's public events do not say which node cannot reach a member, so this
+ * class uses an internal event of Pekko, as Pekko's split brain resolver does. Not thread-safe.
  */
 public final class ClusterMembers {
     private static final String NODE_ROLE = "node-";

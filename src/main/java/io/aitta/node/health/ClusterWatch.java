@@ -7,7 +7,7 @@ import org.apache.pekko.cluster.ClusterEvent;
 import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Subscribe;
 
-/** The actor that passes the events of Pekko Cluster, and the passing of time, to the {@link HealthMonitor}. */
+/** The actor that feeds Pekko Cluster events and timer ticks to the {@link HealthMonitor}. */
 public final class ClusterWatch {
     private static final Duration TICK = Duration.ofMillis(250);
 

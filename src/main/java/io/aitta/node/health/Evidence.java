@@ -16,7 +16,9 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/** What a node knows about the others at one point in time, and the rules that draw conclusions from it. Immutable. */
+/**
+ * A snapshot of what a node has observed about its peers, and the rules that derive their health from it. Immutable.
+ */
 final class Evidence {
     /** A disk is slow only if its fsync takes this many times as long as that of most other nodes. */
     private static final int SLOW_FACTOR = 5;
@@ -26,7 +28,7 @@ final class Evidence {
 
     private final NodeId self;
     private final Map<NodeId, Peer> peers;
-    /** For each node id, the member that counts. */
+    /** The preferred member for each node id, since several may share an id. */
     private final Map<NodeId, Member> members = new HashMap<>();
 
     private final Set<NodeId> reachable;
@@ -114,9 +116,9 @@ final class Evidence {
     }
 
     /**
-     * Whether this node must rejoin the cluster. One peer's word is not enough, because that peer may be the one that was removed:
-     * its side must also be the larger one, or this side a minority that has not removed it. So a node that reaches a majority
-     * never has to rejoin.
+     * Whether this node was removed and must rejoin. A peer's claim alone is not enough, because the peer may be the
+     * one that was removed. The peer's side must also be the larger one, or this side must be a minority that has not
+     * removed the peer. A node that can reach a majority therefore never has to rejoin.
      */
     Optional<Fault> removal() {
         return peers.entrySet().stream()
@@ -143,8 +145,8 @@ final class Evidence {
     }
 
     /**
-     * Blames broken links on as few nodes as possible, so that all others reach each other. Nodes that nobody hears of are not
-     * considered: they may be dead, and then their links say nothing about the network.
+     * Attributes broken links to as few nodes as possible, so that the rest are fully connected. Nodes that no peer
+     * hears from are ignored: they may be dead, in which case their links say nothing about the network.
      */
     Map<NodeId, Fault> isolated() {
         var reports = new HashMap<NodeId, Set<NodeId>>();
@@ -159,7 +161,7 @@ final class Evidence {
         members.values().stream()
                 .filter(member -> member.joined() && member.state() == NodeState.UP)
                 .forEach(member -> running.add(member.node()));
-        // Nodes that are starting or stopping have no links yet, or no more.
+        // Nodes that are starting or stopping are not expected to have links.
         running.removeIf(node -> member(node)
                         .filter(member -> member.state() == NodeState.DOWN)
                         .isPresent()

@@ -1,14 +1,14 @@
 package io.aitta.node.health;
 
 /**
- * Why a running node is unhealthy. A unhealthy node transfers its primaries to healthy nodes, gets none back, and is
- * not ready.
+ * Why a running node is unhealthy. An unhealthy node transfers its primaries to healthy nodes, is given no new ones,
+ * and is not ready.
  *
  * @param message for operators; names the node and the cause
  */
 public record Fault(Kind kind, String message) {
     public enum Kind {
-        /** A disk does not respond. This is the only fault with which a node's replicas do not vote. */
+        /** A disk does not respond. This is the only fault that stops a node's replicas from voting. */
         DISK_HUNG,
         /** A disk responds, but far more slowly than those of the other nodes. */
         DISK_SLOW,

@@ -12,8 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures once a second how long a disk takes to fsync one block. The journal's own fsyncs would not do: they depend on the load,
- * and an idle node would never learn that its disk has recovered. Uses its own thread, which may hang with the disk. Thread-safe.
+ * Measures once a second how long a disk takes to fsync one block. The journal's own fsyncs are unsuitable: they depend
+ * on the load, and an idle node would never learn that its disk has recovered. Uses its own thread, which may hang with
+ * the disk. Thread-safe.
  */
 public final class FsyncProbe implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(FsyncProbe.class);
@@ -27,7 +28,7 @@ public final class FsyncProbe implements AutoCloseable {
     private volatile boolean isClosed;
     private volatile int millis;
 
-    /** Starts to measure the disk of an existing directory. */
+    /** Starts measuring the disk of an existing directory. */
     public FsyncProbe(Path directory) {
         file = directory.resolve(FILE);
         thread.setDaemon(true);
@@ -35,8 +36,8 @@ public final class FsyncProbe implements AutoCloseable {
     }
 
     /**
-     * The fastest of the last {@value #SAMPLES} fsyncs in milliseconds, so that a burst of I/O does not count. At least 1; 0 means
-     * unknown, as before that many.
+     * The fastest of the last {@value #SAMPLES} fsyncs in milliseconds, which filters out I/O bursts. At least 1, or 0
+     * if unknown, for example until there are enough samples.
      */
     public int millis() {
         return millis;

@@ -22,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Computes the {@link ClusterHealth} of a node from three sources, which have no opinion of their own: heartbeats on the replication
- * connections, the membership of Pekko Cluster ({@link ClusterWatch}), and the local disks. {@link Evidence} has the rules.
+ * Computes the {@link ClusterHealth} of a node from three sources of raw observations: heartbeats on the replication
+ * connections, the membership of Pekko Cluster ({@link ClusterWatch}), and the local disks. {@link Evidence} has the
+ * rules.
  *
  * <p>Each node diagnoses its own faults and announces them in its heartbeats, so all nodes that hear it agree.
  *
@@ -32,7 +33,10 @@ import org.slf4j.LoggerFactory;
 public final class HealthMonitor implements ClusterHealth {
     private static final Logger log = LoggerFactory.getLogger(HealthMonitor.class);
 
-    /** Nodes learn of failures and membership changes at different times, so a network fault counts only after this time. */
+    /**
+     * Nodes learn of failures and membership changes at different times, so a network fault is reported only after it
+     * has lasted this long.
+     */
     private static final long SETTLE_NANOS = Duration.ofMillis(1_500).toNanos();
 
     /** The interval at which Pekko's connections are reopened to a node that responds only on its replication port. */
@@ -43,7 +47,7 @@ public final class HealthMonitor implements ClusterHealth {
      *
      * @param fault a disk that does not respond
      * @param fsyncMillis see {@link FsyncProbe#millis()}
-     * @param slowFsync a disk whose fsync is faster is never called slow
+     * @param slowFsync a disk whose fsync is faster is never considered slow
      */
     public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Duration slowFsync) {}
 
@@ -141,12 +145,12 @@ public final class HealthMonitor implements ClusterHealth {
         return view.verdicts().keySet();
     }
 
-    /** The member that counts for a node id. */
+    /** The preferred member for a node id, since several may share it. */
     public Optional<Member> memberOf(NodeId node) {
         return view.evidence().member(node);
     }
 
-    /** The process of another node with which the replication connections work, whether it is a member or not. */
+    /** The id of the peer process that has working replication connections, whether or not it is a member. */
     public OptionalLong linkedProcess(NodeId node) {
         var evidence = view.evidence();
         return evidence.isLinked(node)
@@ -154,7 +158,10 @@ public final class HealthMonitor implements ClusterHealth {
                 : OptionalLong.empty();
     }
 
-    /** Whether a process has evidently exited: its machine refuses connections to it, or another process has taken its place. */
+    /**
+     * Whether a process has evidently exited: its machine refuses connections to it, or another process has taken its
+     * place.
+     */
     public boolean hasExited(NodeId node, long itsProcess) {
         return view.evidence()
                 .peer(node)
@@ -210,7 +217,7 @@ public final class HealthMonitor implements ClusterHealth {
         evaluate(view.members());
     }
 
-    /** Reads the clock and the disks again. Call it several times a second, and when a disk begins or ceases to hang. */
+    /** Re-evaluates timeouts and disk state. Call it several times a second, and when a disk hangs or recovers. */
     public synchronized void tick() {
         evaluate(view.members());
     }
@@ -274,8 +281,9 @@ public final class HealthMonitor implements ClusterHealth {
     }
 
     /**
-     * After a partition, TCP waits up to two minutes before it retransmits, and Pekko has no timeout for that. So its connections
-     * are reopened when the replication connections work again, and repeatedly while only those work.
+     * After a network partition, TCP waits up to two minutes before it retransmits, and Pekko has no timeout for that.
+     * So its connections are reopened when the replication connections work again, and repeatedly while only those
+     * work.
      */
     private void reconnectWhereStuck(Evidence before, Evidence after, long now) {
         reconnectAt.keySet().retainAll(after.nodes());
@@ -312,7 +320,7 @@ public final class HealthMonitor implements ClusterHealth {
         }
     }
 
-    /** A listener's error must stop neither the thread of a connection nor the calls to other listeners. */
+    /** A failing listener must not kill the connection thread or affect other listeners. */
     private static void call(Runnable listener) {
         try {
             listener.run();

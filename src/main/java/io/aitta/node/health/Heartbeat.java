@@ -5,12 +5,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What a node tells another node about itself, several times a second, on its replication connection.
+ * The status that a node sends to each peer over the replication connection, several times a second.
  *
  * @param hearsYou whether the receiver's connection to the sender works
  * @param hasJoined whether the sender is a full member of the Pekko cluster in its own view. Its replicas run only then
  * @param excludesYou whether the receiver has joined a Pekko cluster, but is not a member of the sender's
- * @param reachable the nodes that the sender reaches on both the replication port and the cluster port, including itself
+ * @param reachable the nodes that the sender reaches on both the replication port and the cluster port, including
+ *     itself
  * @param fsyncMillis see {@link FsyncProbe#millis()}
  */
 public record Heartbeat(

@@ -32,7 +32,7 @@ public final class JournalMetrics {
                 .register(registry);
     }
 
-    /** Metrics that are counted and never published. */
+    /** An instance whose metrics are not exported. */
     public static JournalMetrics none() {
         return new JournalMetrics(new CompositeMeterRegistry());
     }

@@ -37,7 +37,7 @@ public final class Latency {
     }
 
     /**
-     * Returns the latency that a share of the requests did not exceed, as if they were spread evenly within each bucket.
+     * Estimates a latency quantile, interpolating linearly within a bucket.
      *
      * @param counts number of requests in each bucket
      * @param share such as 0.99

@@ -34,7 +34,7 @@ public final class Metrics implements AutoCloseable {
     private final Tracing tracing;
     private final int errorsPerSecond;
 
-    /** @param tracing closed with this */
+    /** @param tracing closed when this object is closed */
     public Metrics(MetricsSettings settings, Tracing tracing, String node) {
         Gauge.builder("aitta.build.info", () -> 1)
                 .description("Always 1. The labels name the node and its version")
@@ -99,8 +99,8 @@ public final class Metrics implements AutoCloseable {
 
     /** All metrics in the text format of Prometheus. */
     public String scrape() {
-        // A scrape that sees a meter both before and after it is replaced fails with duplicate labels. So whoever
-        // replaces meters holds this lock too.
+        // A scrape that sees a meter both before and after it is replaced fails with duplicate labels. Code that
+        // replaces meters therefore holds this lock too.
         synchronized (registry) {
             requests.forgetGone();
             return registry.scrape();

@@ -6,7 +6,7 @@ import java.util.Map;
 /**
  * The load and the capacity of a node.
  *
- * @param windowNanos the time for which {@code traffic} was counted; 0: nothing is known yet
+ * @param windowNanos the time for which {@code traffic} was counted; 0 if nothing is known yet
  * @param traffic requests through the node's ports for clients
  * @param storeBytes approximate size of the node's replicas, by table
  * @param diskBytes size of the file system that holds the node's data

@@ -5,7 +5,7 @@ import java.util.Locale;
 /** The result of a request: the values of the label {@code outcome} in metrics. */
 public enum Outcome {
     OK,
-    /** The request is invalid, or does not fit the current data. */
+    /** The request is invalid, or conflicts with the current data. */
     REJECTED,
     /** The caller is not allowed to do this. */
     DENIED,
@@ -27,7 +27,7 @@ public enum Outcome {
         return label;
     }
 
-    /** Whether the cluster is to blame, not the request. */
+    /** Whether this is a server-side failure rather than a client error. */
     public boolean isFailure() {
         return this != OK && this != REJECTED && this != DENIED;
     }

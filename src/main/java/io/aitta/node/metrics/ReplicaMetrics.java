@@ -57,7 +57,7 @@ public final class ReplicaMetrics {
                 .register(registry);
     }
 
-    /** Metrics that are counted and never published. */
+    /** An instance whose metrics are not exported. */
     public static ReplicaMetrics none() {
         return new ReplicaMetrics(new CompositeMeterRegistry());
     }

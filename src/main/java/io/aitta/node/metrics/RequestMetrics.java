@@ -12,15 +12,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /**
- * Counts requests and measures their duration, by operation, table and outcome. Counting a request costs one lookup in a map
- * and normally allocates nothing. Thread-safe.
+ * Counts requests and measures their duration, by operation, table and outcome. Counting a request costs one lookup in
+ * a map and normally allocates nothing. Thread-safe.
  */
 public final class RequestMetrics {
-    /** Tells reads from writes in metrics that separate them. */
+    /** Classifies operations for metrics that separate reads from writes. */
     public enum Kind {
         READ,
         WRITE,
-        /** Administration and the like: no traffic of tables. */
+        /** Admin requests and others that are not table traffic. */
         OTHER
     }
 
@@ -71,7 +71,7 @@ public final class RequestMetrics {
         counter.increment();
     }
 
-    /** Removes the meters of dropped tables. Call it now and then. */
+    /** Removes the meters of dropped tables. Call it periodically. */
     void forgetGone() {
         for (String table : labels.forgetGone()) {
             for (Operation operation : operations) {
@@ -172,7 +172,7 @@ public final class RequestMetrics {
         }
 
         Timer timer(Outcome outcome) {
-            // Without this look-up, each request would allocate the function below.
+            // Look up first, to avoid allocating the lambda below on every request.
             var timer = timers.get(outcome);
             return timer != null
                     ? timer

@@ -5,8 +5,8 @@ import java.util.Deque;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Samples of running totals over the last ten seconds. The difference between the first and the last sample is what happened
- * in this time. Not thread-safe.
+ * Samples of running totals over the last ten seconds. The difference between the first and the last sample is what
+ * happened in this time. Not thread-safe.
  */
 public final class SlidingWindow<T> {
     private static final long WINDOW_NANOS = TimeUnit.SECONDS.toNanos(10);
@@ -16,7 +16,7 @@ public final class SlidingWindow<T> {
     /** The samples in the window. The first one is the newest that is at least as old as the window. */
     private final Deque<Sample<T>> samples = new ArrayDeque<>();
 
-    /** @param totals since the beginning */
+    /** @param totals cumulative totals */
     public void sample(long nowNanos, T totals) {
         samples.addLast(new Sample<>(nowNanos, totals));
         while (samples.size() > 2 && nowNanos - second().atNanos() >= WINDOW_NANOS) {

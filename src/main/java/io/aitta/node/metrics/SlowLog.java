@@ -7,7 +7,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** The last slow requests that the node received. Their number is limited: the oldest are removed. Thread-safe. */
+/** A bounded log of the node's most recent slow requests. Thread-safe. */
 public final class SlowLog {
     private final long thresholdNanos;
     private final int most;

@@ -5,8 +5,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /**
- * Decides which tables have their own label in metrics: the first {@code most} existing tables that were used. The number of
- * metrics is therefore limited, whatever names clients send. Thread-safe.
+ * Decides which tables have their own label in metrics: the first {@code most} existing tables that were used. This
+ * bounds label cardinality, whatever names clients send. Thread-safe.
  */
 final class TableLabels {
     /** The label for requests without an existing table. No table can have this name. */

@@ -34,7 +34,7 @@ public final class Tracing implements AutoCloseable {
     private static final AttributeKey<String> REQUEST = AttributeKey.stringKey("aitta.request_id");
     private static final Duration LAST_SPANS = Duration.ofSeconds(2);
 
-    /** Null: off. */
+    /** Null if tracing is disabled. */
     private final SdkTracerProvider provider;
 
     private final Tracer tracer;
@@ -70,7 +70,7 @@ public final class Tracing implements AutoCloseable {
     static Tracing to(SpanExporter exporter, double sample, String node) {
         return new Tracing(SdkTracerProvider.builder()
                 .addSpanProcessor(BatchSpanProcessor.builder(exporter).build())
-                // A client that sends a trace has decided whether it is recorded.
+                // Respect the sampling decision of a client that sends a trace context.
                 .setSampler(Sampler.parentBased(Sampler.traceIdRatioBased(sample)))
                 .setResource(Resource.getDefault().toBuilder()
                         .put("service.name", "aitta")
@@ -87,7 +87,7 @@ public final class Tracing implements AutoCloseable {
     /**
      * Exports the spans of a completed request. Call this only if {@link #isOn}.
      *
-     * @param traceparent a valid header; null: there is none
+     * @param traceparent a valid header; null if there is none
      * @param failed whether the request failed because of the cluster, not because of the client
      */
     public void ended(SlowRequest request, String traceparent, boolean failed) {
@@ -112,7 +112,9 @@ public final class Tracing implements AutoCloseable {
         span.end(endNanos, TimeUnit.NANOSECONDS);
     }
 
-    /** Adds a span for each stage. Only their durations are known, so the last stage is shown to end with the request. */
+    /**
+     * Adds a span for each stage. Only their durations are known, so the last stage is shown to end with the request.
+     */
     private void stages(Span request, WriteStages stages, long endNanos) {
         long at = endNanos - stages.totalNanos();
         at = stage(request, "queue", at, stages.queueNanos());
@@ -142,7 +144,7 @@ public final class Tracing implements AutoCloseable {
         return Context.root().with(Span.wrap(remote));
     }
 
-    /** Sends the remaining spans, for two seconds at most. */
+    /** Flushes the remaining spans, waiting up to two seconds. */
     @Override
     public void close() {
         if (provider != null) {

@@ -24,7 +24,7 @@ public final class TrafficWindow {
                 nanos(), traffic(), now.storeBytes(), now.diskBytes(), now.diskFreeBytes(), now.requestsInFlight());
     }
 
-    /** @param totals since the beginning, by table */
+    /** @param totals cumulative totals by table */
     void sample(long nowNanos, Map<String, Totals> totals) {
         window.sample(nowNanos, totals);
     }

@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Logs administrative requests and rejected requests to the logger {@code aitta.audit}, one line each, without tokens,
  * keys or values. It logs at most {@link #REJECTIONS_A_SECOND} rejections per second, so that rejected clients cannot
- * fill the disk, and says how many it has left out. Thread-safe.
+ * fill the disk, and reports how many it suppressed. Thread-safe.
  */
 public final class AuditLog {
     public static final String LOGGER = "aitta.audit";
@@ -61,7 +61,7 @@ public final class AuditLog {
      * Logs a rejected request.
      *
      * @param who {@code -} if the caller is unknown
-     * @param reason a stable name, for programs
+     * @param reason a stable, machine-readable code
      * @param why a human-readable reason
      */
     public void rejected(String who, String from, String action, String reason, String why) {
@@ -84,7 +84,7 @@ public final class AuditLog {
         }
     }
 
-    /** Shortens a text, and replaces line breaks and other special characters. */
+    /** Truncates a string, and replaces line breaks and other special characters. */
     private static String plain(String text) {
         String cut = text.length() <= MAX_DETAIL ? text : text.substring(0, MAX_DETAIL) + "...";
         return cut.replaceAll("[^\\x20-\\x7e]", "?").replace('"', '\'');

@@ -3,7 +3,7 @@ package io.aitta.node.security;
 /** Authenticates and authorizes the requests of all ports. Thread-safe, never blocks. */
 @FunctionalInterface
 public interface Authorizer {
-    /** Lets everyone do everything. Used if no tokens are configured. */
+    /** Allows all requests. Used if no tokens are configured. */
     Authorizer OPEN = authorization -> new Principal() {
         @Override
         public String name() {

@@ -8,8 +8,8 @@ import org.apache.pekko.remote.artery.tcp.SSLEngineProvider;
 import scala.Option;
 
 /**
- * TLS between nodes, for Pekko's remoting (Artery) and for connections between replicas. Both sides must have a
- * certificate of the cluster's authorities, so no other machine can join or listen.
+ * TLS between nodes, for Pekko's remoting (Artery) and for connections between replicas. Both sides must present a
+ * certificate signed by a cluster CA, so no other machine can join or eavesdrop.
  */
 public final class NodeTls implements SSLEngineProvider {
     private final Tls tls;

@@ -3,7 +3,7 @@ package io.aitta.node.security;
 import java.util.Optional;
 
 /**
- * The protection of a port.
+ * The security settings of a port.
  *
  * @param tls empty: connections are not encrypted
  * @param quotas the limits of requests to tables

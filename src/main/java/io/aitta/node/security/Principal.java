@@ -1,8 +1,8 @@
 package io.aitta.node.security;
 
 /**
- * The caller of a connection or stream. Check its permissions again for every request, because a token may be revoked while
- * a stream is open. Thread-safe. The {@code require} methods throw {@link AccessDenied} if the check fails.
+ * The caller of a connection or stream. Check its permissions again for every request, because a token may be revoked
+ * while a stream is open. Thread-safe. The {@code require} methods throw {@link AccessDenied} if the check fails.
  */
 public interface Principal {
     /** The name of the caller, for the audit log. */

@@ -5,15 +5,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * A limit per second. Up to one second of unused capacity is saved for later. A single request may take more than there is;
- * then the next requests must wait longer. Thread-safe, without locks.
+ * A rate limiter that allows a burst of one second's capacity. A request may overdraw it, in which case later requests
+ * wait longer. Thread-safe and lock-free.
  */
 final class Quota {
     private static final long BURST_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final long perSecond;
     private final LongSupplier nanoTime;
-    /** The time until which all capacity is taken. */
+    /** The time up to which capacity has been consumed. */
     private final AtomicLong takenUntil;
 
     /** @param perSecond above 0 */

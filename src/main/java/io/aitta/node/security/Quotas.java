@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * The limits per second for requests to tables on this node. They are read from a file:
+ * This node's per-table rate limits. They are read from a file:
  *
  * <pre>
  * # TABLES   KEYS/S   BYTES/S
@@ -18,8 +18,8 @@ import java.util.function.LongSupplier;
  * logs.*     20000    -
  * </pre>
  *
- * The first line that matches a table applies. All tables of a line share its limits. A table without a line has no limit.
- * The file can be replaced at any time. Thread-safe.
+ * The first line that matches a table applies. All tables that match a line share its limits. A table without a line
+ * has no limit. The file can be replaced at any time. Thread-safe.
  */
 public final class Quotas {
     private static final int MAX_LINES = 1_000;
@@ -37,7 +37,9 @@ public final class Quotas {
         return new Quotas(List.of());
     }
 
-    /** @throws ConfigException if the file cannot be read or has a wrong line; the message has the number of the line */
+    /**
+     * @throws ConfigException if the file cannot be read or has an invalid line; the message includes the line number
+     */
     public static Quotas read(Path file) {
         return new Quotas(parse(SecurityFile.lines(file, "quota file"), file.toString(), System::nanoTime));
     }
@@ -47,7 +49,7 @@ public final class Quotas {
         return new Quotas(parse(lines, "quotas", nanoTime));
     }
 
-    /** Replaces the limits. Requests are counted from 0 again. */
+    /** Replaces the limits and resets their usage. */
     void replace(Quotas other) {
         lines = other.lines;
     }

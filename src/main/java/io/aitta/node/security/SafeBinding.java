@@ -8,15 +8,18 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Checks a node's address: it must not be open to other machines by accident, and the other nodes must be able to reach it. */
+/**
+ * Checks a node's address: it must not be open to other machines by accident, and the other nodes must be able to reach
+ * it.
+ */
 final class SafeBinding {
     private SafeBinding() {}
 
     /**
      * Checks that other machines cannot reach an unprotected node by accident.
      *
-     * @param host the address for the ports. A name that cannot be resolved passes, because the ports cannot be opened on it
-     *     anyway
+     * @param host the address for the ports. A name that cannot be resolved passes, because the ports cannot be opened
+     *     on it anyway
      * @throws ConfigException if other machines can reach the node, its protection is incomplete, and
      *     {@code aitta.security.insecure} is off
      */
@@ -32,12 +35,12 @@ final class SafeBinding {
     }
 
     /**
-     * Checks that other nodes can reach this one. On many systems, the machine's own name has an address such as 127.0.1.1,
-     * which only the machine itself can reach.
+     * Checks that other nodes can reach this one. On many systems, the machine's own name has an address such as
+     * 127.0.1.1, which only the machine itself can reach.
      *
      * @param seeds HOST:PORT of other nodes; names that cannot be resolved pass
-     * @throws ResourceUnavailableException if other nodes cannot reach this one. This may be temporary: a name can have such an
-     *     address while there is no network
+     * @throws ResourceUnavailableException if other nodes cannot reach this one. This may be temporary: a name can have
+     *     such an address while there is no network
      */
     static void checkSeeds(String host, List<String> seeds) {
         InetAddress[] own = addresses(host);

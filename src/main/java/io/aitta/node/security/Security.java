@@ -19,12 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tokens, quotas and certificates of a node. Their files are read again when they change. If a changed file is invalid,
- * an error is logged once, and the old settings stay in use. This has its own thread, because reading files may block.
+ * The tokens, quotas and certificates of a node. Their files are read again when they change. If a changed file is
+ * invalid, an error is logged once, and the old settings stay in use. This has its own thread, because reading files
+ * may block.
  */
 public final class Security implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Security.class);
-    /** Warnings begin this long before a certificate expires. */
+    /** Warnings start this long before a certificate expires. */
     private static final Duration WARN_BEFORE = Duration.ofDays(14);
 
     private static final Duration WARN_INTERVAL = Duration.ofHours(6);
@@ -68,12 +69,12 @@ public final class Security implements AutoCloseable {
         return new Security(security);
     }
 
-    /** The protection of the ports that clients use. */
+    /** The security settings of the client ports. */
     public PortSecurity protection() {
         return protection;
     }
 
-    /** TLS between nodes; absent: connections between nodes are not encrypted. */
+    /** TLS between nodes; absent if connections between nodes are not encrypted. */
     public Optional<NodeTls> nodeTls() {
         return nodeTls;
     }
@@ -119,7 +120,7 @@ public final class Security implements AutoCloseable {
         timer.shutdownNow();
     }
 
-    /** Files that belong together, and the action when one of them changes. */
+    /** A group of related files, and the action to run when one of them changes. */
     private static final class Watched {
         private final String what;
         private final List<Path> files;
@@ -127,7 +128,7 @@ public final class Security implements AutoCloseable {
         /** The {@link #stamp()} of the files when they were last read without an error. */
         private String stamp;
 
-        /** The stamp of the files when reading them last failed; empty: it has not. */
+        /** The stamp of the files at the last failed read; empty if there was none. */
         private String failed = "";
 
         Watched(String what, List<Path> files, Runnable reload) {
@@ -162,7 +163,7 @@ public final class Security implements AutoCloseable {
             }
         }
 
-        /** Returns a text that changes when a file is written or replaced. */
+        /** Returns a fingerprint that changes when a file is written or replaced. */
         private String stamp() {
             return files.stream().map(Watched::stamp).collect(Collectors.joining(" "));
         }

@@ -31,10 +31,11 @@ final class SecurityFile {
     }
 
     /**
-     * Passes each line to {@code reader}, without those that are blank or begin with #.
+     * Passes each line to {@code reader}, without those that are blank or start with #.
      *
      * @param file the name for errors
-     * @param reader throws an {@link IllegalArgumentException} if the line is wrong; the error then has the line's number
+     * @param reader throws an {@link IllegalArgumentException} if the line is invalid; the error then has the line's
+     *     number
      */
     static void forEachEntry(List<String> lines, String file, Consumer<String> reader) {
         for (int i = 0; i < lines.size(); i++) {

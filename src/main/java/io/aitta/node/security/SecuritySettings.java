@@ -10,8 +10,8 @@ import java.util.Optional;
  * The section {@code aitta.security}.
  *
  * @param insecure whether other machines may reach a node that is not protected
- * @param tokens the file of tokens; absent: everyone may do everything
- * @param quotas the file of quotas; absent: there are none
+ * @param tokens the file of tokens; if absent, all requests are allowed
+ * @param quotas the file of quotas; absent if there are none
  * @param tls for the ports that clients use: gRPC, HTTP and Redis; absent: not encrypted
  * @param nodeTls for connections between nodes; absent: not encrypted
  * @param reloadInterval how often the files are checked for changes
@@ -25,7 +25,7 @@ public record SecuritySettings(
         Duration reloadInterval) {
     private static final String SECTION = "aitta.security";
 
-    /** @throws io.aitta.node.config.ConfigException if a setting is wrong; the message has its key */
+    /** @throws io.aitta.node.config.ConfigException if a setting is invalid; the message names its key */
     public static SecuritySettings read(Settings settings) {
         ConfigSection section = settings.section(SECTION);
         return new SecuritySettings(

@@ -20,10 +20,10 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 
 /**
- * Creates TLS connections with certificates from files. The files may be replaced while the node runs: after {@link #reload()},
- * new connections use the new files, and open ones keep the old. If there are authorities, both sides must present a
- * certificate that one of them has signed, and the side that connects also verifies the other's host name. Only TLS 1.3 and
- * 1.2. Thread-safe.
+ * Creates TLS connections with certificates from files. The files may be replaced while the node runs: after
+ * {@link #reload()}, new connections use the new files, and open ones keep the old. If there are authorities, both
+ * sides must present a certificate that one of them has signed, and the side that connects also verifies the other's
+ * host name. Only TLS 1.3 and 1.2. Thread-safe.
  */
 public final class Tls {
     /** The approximate heap that TLS adds to a connection: its buffers, and the messages of a handshake. */
@@ -41,7 +41,7 @@ public final class Tls {
         reload();
     }
 
-    /** @throws ConfigException if a file is wrong; the message names it */
+    /** @throws ConfigException if a file is invalid; the message names it */
     public static Tls load(TlsFiles files) {
         return new Tls(files);
     }
@@ -53,7 +53,8 @@ public final class Tls {
     /**
      * Reads the files again.
      *
-     * @throws ConfigException if a file is wrong; the message names it, and the files that were loaded before stay in use
+     * @throws ConfigException if a file is invalid; the message names it, and the files that were loaded before stay in
+     *     use
      */
     public void reload() {
         List<X509Certificate> chain = Pem.certificates(files.certificate());

@@ -12,7 +12,7 @@ import java.util.Optional;
  *
  * @param certificate the node's certificate, followed by any intermediate certificates
  * @param key the private key of the certificate, in PKCS #8 and without a password
- * @param authorities the other side must present a certificate of one of these; absent: it presents none
+ * @param authorities the other side must present a certificate signed by one of these CAs; if absent, none is required
  */
 public record TlsFiles(Path certificate, Path key, Optional<Path> authorities) {
     /** @return empty if the section sets none of the files */

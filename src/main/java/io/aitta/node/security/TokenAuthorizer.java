@@ -3,7 +3,10 @@ package io.aitta.node.security;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 
-/** Accepts the tokens in a token file. The file can be replaced at any time, and the new one also applies to open connections. */
+/**
+ * Accepts the tokens in a token file. The file can be replaced at any time, and the new one also applies to open
+ * connections.
+ */
 public final class TokenAuthorizer implements Authorizer {
     private static final String BEARER = "Bearer ";
 

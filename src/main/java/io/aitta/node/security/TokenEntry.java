@@ -40,7 +40,7 @@ public final class TokenEntry {
         return grants.stream().map(Grant::toString).collect(Collectors.joining(" "));
     }
 
-    /** Compares in constant time, so that the duration tells an attacker nothing about the digest. */
+    /** Compares in constant time, to prevent timing attacks. */
     boolean has(byte[] presented) {
         return MessageDigest.isEqual(digest, presented);
     }

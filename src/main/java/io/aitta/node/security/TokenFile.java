@@ -16,8 +16,8 @@ import java.util.regex.Pattern;
  * orders    sha256:60303..  read-write:orders,orders.* read-only:catalog
  * </pre>
  *
- * The file holds only the hashes of tokens. A name may be on several lines, so that a new token can be added before the old
- * one is removed. Immutable.
+ * The file holds only the hashes of tokens. A name may be on several lines, so that a new token can be added before the
+ * old one is removed. Immutable.
  */
 public final class TokenFile {
     /** The limit is needed because the token of every request is compared with all tokens. */
@@ -31,7 +31,10 @@ public final class TokenFile {
         this.holders = List.copyOf(holders);
     }
 
-    /** @throws ConfigException if the file cannot be read or is invalid. It names the wrong line, but never contains a hash */
+    /**
+     * @throws ConfigException if the file cannot be read or is invalid. It names the wrong line, but never contains a
+     *     hash
+     */
     public static TokenFile read(Path file) {
         return parse(SecurityFile.lines(file, "token file"), file.toString());
     }
@@ -105,7 +108,7 @@ public final class TokenFile {
         return new TokenEntry(named(name), Tokens.digest(token), grants).line(Tokens.hashed(token));
     }
 
-    /** Compares with all tokens, so that the duration tells an attacker nothing about them. */
+    /** Always compares against every token, to prevent timing attacks. */
     Optional<TokenEntry> holderOf(byte[] digest) {
         TokenEntry found = null;
         for (TokenEntry holder : holders) {

@@ -8,11 +8,11 @@ import java.util.Base64;
 import java.util.HexFormat;
 
 /**
- * Creates and hashes tokens. A token has 256 random bits, so nobody can find it from its SHA-256 hash by guessing. A slow
- * password hash is not needed, and would delay every request.
+ * Creates and hashes tokens. A token has 256 random bits, so its SHA-256 hash cannot be brute-forced. A slow password
+ * hash is not needed, and would delay every request.
  */
 public final class Tokens {
-    /** The beginning of every token, by which people and scanners for leaked secrets recognize it. */
+    /** The prefix of every token, which makes it recognizable to people and to secret scanners. */
     public static final String PREFIX = "aitta_";
 
     private static final String SCHEME = "sha256:";
@@ -43,10 +43,10 @@ public final class Tokens {
     }
 
     /**
-     * Reads what {@link #hashed} writes.
+     * Parses the output of {@link #hashed}.
      *
-     * @throws IllegalArgumentException if the text has another form. The message does not repeat it, because it may be
-     *     a token
+     * @throws IllegalArgumentException if the text is malformed. The message does not repeat it, because it may be a
+     *     token
      */
     static byte[] digestOf(String hashed) {
         if (!hashed.matches(SCHEME + "[0-9a-f]{64}")) {

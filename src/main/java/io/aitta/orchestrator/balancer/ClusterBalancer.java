@@ -8,10 +8,10 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Balances the sum of all tables after each table was balanced separately. In each table, a node's share is rounded up
- * or down. Over many small tables these roundings can add up: a new node might get nothing from a hundred tables with
- * one partition. So replicas move from a node with at least one too many to a node with at least one too few, if their
- * table stays balanced.
+ * Balances the total load across tables, after each table has been balanced on its own. In each table, a node's share
+ * is rounded up or down. Over many small tables these roundings can add up: a new node might get nothing from a hundred
+ * tables with one partition. So replicas move from a node with at least one too many to a node with at least one too
+ * few, if their table stays balanced.
  *
  * <p>Each move reduces the sum of the squares of the nodes' deviations from their shares, so the algorithm terminates.
  * A single table never needs such a move.
@@ -22,7 +22,7 @@ final class ClusterBalancer {
 
     private final List<TablePlan> tables;
     private final PlanNodes nodes;
-    // For each node, the number of voters of all tables that it has beyond its share.
+    // By node: its voter count across all tables, minus its share.
     private final double[] beyond;
 
     /** @param tables the tables, before any of their moves are planned */
@@ -41,7 +41,7 @@ final class ClusterBalancer {
         }
     }
 
-    /** Adds moves to tables whose balance is due. */
+    /** Adds moves to the tables that are due for balancing. */
     void plan() {
         tables.stream().filter(TablePlan::isBalanced).forEach(this::plan);
     }

@@ -33,7 +33,7 @@ public final class DiskBudget {
         return !capacity.isFull(node) && capacity.bytesOf(partition) <= remainingBytes(node);
     }
 
-    /** True also for a move that only removes a replica. */
+    /** Always true for a move that only removes a replica. */
     public boolean fits(PlannedMove move) {
         return move.to().map(to -> fits(move.partition(), to)).orElse(true);
     }

@@ -47,7 +47,7 @@ public record DiskCapacity(Map<NodeId, Long> availableBytes, Map<PartitionId, Lo
         return partitionBytes.getOrDefault(partition, 0L);
     }
 
-    /** The same, but those of these nodes that are not listed take only partitions of negligible size. */
+    /** Returns a copy in which any of these nodes with unknown capacity accepts only partitions of negligible size. */
     public DiskCapacity withNoSpaceIfUnknown(Collection<NodeId> nodes) {
         var all = new HashMap<>(availableBytes);
         nodes.forEach(node -> all.putIfAbsent(node, 0L));

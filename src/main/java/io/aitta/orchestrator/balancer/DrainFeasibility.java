@@ -22,7 +22,7 @@ final class DrainFeasibility {
     private final PlanNodes nodes;
     private final Map<PartitionId, Move> inProgress;
 
-    /** @param up nodes that can be reached now; of the others, only those that were declared lost count as lost */
+    /** @param up nodes that can be reached now; the others are treated as lost only if they were declared lost */
     DrainFeasibility(Topology topology, Set<NodeId> up) {
         this.topology = topology;
         nodes = new PlanNodes(topology, new Planner.Conditions(up, Set.of()));
@@ -50,8 +50,8 @@ final class DrainFeasibility {
     }
 
     /**
-     * The replicas on a draining node that may have to stay there, by table. Partitions without a majority are left
-     * out, because they wait for it.
+     * The replicas on a draining node that may have to stay there, by table. Partitions without a majority are omitted,
+     * because they cannot move until they regain it.
      */
     List<UnmovableReplicas> on(NodeId node) {
         int position = nodes.position(node);
@@ -117,7 +117,7 @@ final class DrainFeasibility {
         return new UnmovableReplicas(table.name(), Optional.of(zone), missing, wanted, places);
     }
 
-    /** Whether a node can hold a replica. A node that is down for a while or has weight 0 can keep what it has. */
+    /** Whether a node can hold a replica. A node that is temporarily down or has weight 0 can keep what it has. */
     private boolean canHave(int node, boolean hasIt) {
         return hasIt ? !nodes.isDraining(node) && !nodes.isLost(node) : nodes.mayGet(node);
     }

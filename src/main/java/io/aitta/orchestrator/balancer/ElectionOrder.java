@@ -9,9 +9,9 @@ import java.util.List;
  *
  * <p>First it chooses the preferred primaries. Each partition takes the node that needs a primary most. Then primaries
  * are shifted along chains of partitions (node a gives one to b, b another one to c) while this improves the balance.
- * Balanced means that each node has its share by weight, rounded up or down. The primaries that a node has of other
- * tables decide who is rounded up. Then it sorts the other nodes so that, when a node is lost, its partitions are taken
- * over by many nodes.
+ * Balanced means that each node has its share by weight, rounded up or down. The primaries that a node has in other
+ * tables decide whose share is rounded up. Then it sorts the other nodes so that, when a node is lost, its partitions
+ * are taken over by many nodes.
  */
 final class ElectionOrder {
     // The cost if a node has one primary more than its share rounded up, or one less than its share rounded down. It
@@ -141,7 +141,7 @@ final class ElectionOrder {
     }
 
     /**
-     * For each node, the partition whose primary it can take over from the previous node of a chain that begins at
+     * For each node, the partition whose primary it can take over from the previous node of a chain that starts at
      * {@code giver}; -1 if no chain reaches it.
      */
     private int[] chainsFrom(int giver) {

@@ -14,9 +14,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Moves learners within their zones, from the nodes that hold most of the table for their weight to those that hold
- * least, as long as that balances the zone better. Each move reduces the sum of the squares of what nodes hold, divided
- * by their weights, so the algorithm terminates. There are few moves, but not always the fewest.
+ * Balances learners within each zone, moving them from the most loaded nodes to the least loaded, relative to weight.
+ * Each move reduces the sum of squared loads divided by weights, so the algorithm terminates. The number of moves is
+ * small, but not always minimal.
  */
 final class LearnerBalancer {
     private final PlanNodes nodes;

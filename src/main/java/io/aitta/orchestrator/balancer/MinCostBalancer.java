@@ -6,13 +6,13 @@ import java.util.Arrays;
  * Balances the replicas of a table with the fewest moves, as a minimum-cost flow.
  *
  * <p>Each partition sends one unit for each of its replicas into zones, within the limits for that zone. A zone passes
- * each unit to a different node, at cost 0 if the node holds the partition already, else at cost 1. A node sheds
- * its share, rounded up or down. A flow within all these limits is a balanced placement, and its cost is the number of
- * new replicas. The flow also decides which nodes are rounded up. The shares are such a flow in fractions, and all
- * limits are whole numbers, so an integral flow exists.
+ * each unit to a different node, at cost 0 if the node holds the partition already, else at cost 1. A node sheds its
+ * share, rounded up or down. A flow within all these limits is a balanced placement, and its cost is the number of new
+ * replicas. The flow also decides which nodes are rounded up. The shares are such a flow in fractions, and all limits
+ * are integers, so an integral flow exists.
  *
  * <p>Algorithm: successive shortest paths (Ahuja, Magnanti, Orlin, Network Flows, section 9.7, as the primal-dual
- * method of 9.8). It begins with the current placement, reduced to the limits. This has minimum cost for its amount of
+ * method of 9.8). It starts with the current placement, reduced to the limits. This has minimum cost for its amount of
  * flow, but some vertices have a surplus and others a deficit. Flow is sent from surplus to deficit along the cheapest
  * paths, which keeps the cost minimal, until no surplus is left.
  *
@@ -33,8 +33,7 @@ final class MinCostBalancer {
     private final int[] potential;
     private final int[] level;
     private final int[] cursor;
-    // By arc: the vertex that it leads to, how many more units it can take, and the cost of each. Arcs come in pairs,
-    // an even one and the next: each can give back what the other has taken.
+    // By arc: its head vertex, residual capacity and unit cost. Each even-numbered arc is followed by its reverse arc.
     private final int[] head;
     private final int[] capacity;
     private final byte[] cost;
@@ -98,7 +97,7 @@ final class MinCostBalancer {
                     WeightedShares.ceiling(shares[node]),
                     load[node],
                     0);
-            // Each node begins with another partition, so that they do not all give away the same ones.
+            // Each node starts at a different partition, so that they do not all give up the same ones.
             int first = (int) ((long) node * partitions / nodes);
             for (int i = 0; i < partitions; i++) {
                 int partition = (first + i) % partitions;

@@ -55,7 +55,7 @@ public final class Placement {
     }
 
     /**
-     * @param candidates no node twice; those of weight 0 get nothing
+     * @param candidates distinct nodes; those with weight 0 get no replicas
      * @param replicas number of replicas of each partition, at least 1
      * @param partitions at least 1
      * @return for each partition its nodes in order of election preference; empty if there are fewer nodes than
@@ -96,9 +96,9 @@ public final class Placement {
     }
 
     /**
-     * Places the replicas without looking ahead, so some may have no place at the end. If nodes are equally far behind
-     * their quotas, it chooses the node that shares the fewest partitions with the others. This spreads the work of a
-     * lost node over many nodes.
+     * Places the replicas greedily, so some may be left unplaced. If nodes are equally far behind their quotas, it
+     * chooses the node that shares the fewest partitions with the others. This spreads the work of a lost node over
+     * many nodes.
      */
     private boolean[][] firstPlaces(int[] quotas) {
         boolean[][] placed = new boolean[partitions][quotas.length];
@@ -108,7 +108,7 @@ public final class Placement {
         double[] used = Arrays.stream(quotas).mapToDouble(quota -> 1.0 / quota).toArray();
         for (boolean[] place : placed) {
             int[] inZone = new int[shares.zoneMost().length];
-            // Replicas that zones must still get.
+            // The replicas still needed to meet the zone minimums.
             int owed = Arrays.stream(shares.zoneLeast()).sum();
             int[] shared = new int[quotas.length];
             for (int replica = 0; replica < replicas; replica++) {
@@ -161,7 +161,7 @@ public final class Placement {
         return quotas;
     }
 
-    /** By node: how many of the replicas or primaries of all tables it lacks, compared with its share by weight. */
+    /** By node: its deficit of replicas or primaries across all tables, relative to its weighted share. */
     private double[] claims(ToIntFunction<Candidate> held) {
         long weights = nodes.stream().mapToLong(Candidate::weight).sum();
         long all = nodes.stream().mapToLong(held::applyAsInt).sum();

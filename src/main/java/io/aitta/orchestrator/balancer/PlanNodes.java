@@ -95,7 +95,7 @@ final class PlanNodes {
         return infos.get(node).draining();
     }
 
-    /** Whether the node should carry replicas, even if it is down for a while. */
+    /** Whether the node should carry replicas, even if it is temporarily down. */
     boolean isCarrier(int node) {
         return weights[node] > 0 && !lost[node] && !isDraining(node);
     }

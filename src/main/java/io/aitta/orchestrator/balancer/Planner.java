@@ -31,7 +31,7 @@ public final class Planner {
      * @param capacity a node gets only the replicas that fit
      */
     public record Conditions(Set<NodeId> up, Set<NodeId> lost, DiskCapacity capacity) {
-        /** Without regard to disk space. */
+        /** Conditions with unlimited disk space. */
         public Conditions(Set<NodeId> up, Set<NodeId> lost) {
             this(up, lost, DiskCapacity.UNLIMITED);
         }

@@ -102,7 +102,7 @@ final class PrimaryBalancer {
 
     private void addShares(TablePlan table) {
         if (table.table().isMeta()) {
-            // The primary of _meta is not balanced, so its current place counts as right.
+            // The primary of _meta is not balanced, so add it to the share of its current node.
             shares[table.holdings().get(0).voters().get(0)]++;
             return;
         }

@@ -12,7 +12,7 @@ import java.util.stream.IntStream;
  * A partition as it will be after its move in progress, if it has one. Nodes are identified by their positions.
  *
  * @param move the move of this partition that is in progress; null if there is none
- * @param wanted wanted number of voters, at least 1
+ * @param wanted desired number of voters, at least 1
  * @param voters in order of preference; this order may be changed
  */
 record ProjectedPartition(
@@ -72,7 +72,7 @@ record ProjectedPartition(
                 .count();
     }
 
-    /** The number of voters in a zone, without a given one. */
+    /** The number of voters in a zone, excluding the given one. */
     int votersIn(int zone, int without) {
         int count = 0;
         for (int voter : voters) {

@@ -23,10 +23,10 @@ import java.util.Optional;
  * first. Voters have priority over learners in everything, because otherwise the learner would be added again
  * immediately.
  *
- * <p>{@code _meta} should have an odd number of voters, because an additional one increases the majority but does not
- * help when one is lost. So voters are added in pairs if there are nodes for both, and one of an even number is
- * removed, unless an administrator has set this number. Two voters are never reduced to one, because then a single disk
- * failure could lose the topology.
+ * <p>{@code _meta} should have an odd number of voters, because an even number raises the quorum without adding fault
+ * tolerance. So voters are added in pairs if there are nodes for both, and one is removed if their number is even,
+ * unless an administrator has set this number. Two voters are never reduced to one, because then a single disk failure
+ * could lose the topology.
  */
 record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
     /**
@@ -108,7 +108,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
             }
             int enough = table.isMeta() ? enoughOfMeta(holding) : Integer.MAX_VALUE;
             if (enough > 0 && holding.voters().size() > enough && holding.canSpare(voter)) {
-                // No replica that is up is removed while another one is lost.
+                // Never remove a live replica while another one is lost.
                 return holding.voters().stream()
                         .filter(nodes::isLost)
                         .findFirst()
@@ -161,7 +161,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
         if (voters <= holding.wanted() && !needlessOfMeta) {
             return Optional.empty();
         }
-        // If there is no other difference, the last one in the order is removed.
+        // On a tie, remove the least preferred voter.
         Comparator<Integer> byUse = Comparator.<Integer, Boolean>comparing(node -> !nodes.isLost(node))
                 .thenComparing(node -> !nodes.isDraining(node))
                 .thenComparing(node -> nodes.weight(node) > 0)
@@ -234,7 +234,7 @@ record ReplicaRepair(TableInfo table, PlanNodes nodes, TableLoad load) {
                 .map(learner -> remove(holding, learner, MOVE_CAUSE_EXCESS));
     }
 
-    /** The best node in a zone for a learner. Nodes on which the balance wants a voter are left out. */
+    /** The best node in a zone for a learner. Excludes nodes that get a voter in the target placement. */
     Optional<Integer> nodeForLearner(ProjectedPartition holding, List<Integer> target, int zone) {
         int best = load.bestFor(holding, -1, node -> nodes.zoneOf(node) == zone && !target.contains(node));
         return best < 0 ? Optional.empty() : Optional.of(best);

@@ -59,7 +59,7 @@ final class TablePlan {
         return settled && moves.isEmpty();
     }
 
-    /** Whether the table was to be balanced and needs no further moves. */
+    /** Whether the table was due for balancing and needs no further moves. */
     boolean isBalanced() {
         return balancing && isQuiet() && !table.isMeta();
     }
@@ -102,10 +102,7 @@ final class TablePlan {
         }
     }
 
-    /**
-     * Whether the table must be balanced and this is not finished: moves are planned, in progress or paused, or wait
-     * for a node.
-     */
+    /** Whether the table is still being balanced: moves are planned, in progress, paused, or waiting for a node. */
     boolean isUnbalanced() {
         return table.balanceDue()
                 && (!balancing || !isQuiet() || holdings.stream().anyMatch(ProjectedPartition::isMoving));

@@ -12,7 +12,7 @@ import java.util.Set;
  *
  * @param zone the zone in which the learners stay; empty: voters
  * @param replicas number of these replicas
- * @param wanted wanted number of replicas of each partition
+ * @param wanted desired number of replicas of each partition
  * @param places minimum number of nodes that can hold the replicas of one of the partitions
  */
 public record UnmovableReplicas(String table, Optional<String> zone, int replicas, int wanted, int places) {
@@ -40,7 +40,7 @@ public record UnmovableReplicas(String table, Optional<String> zone, int replica
         return new DrainFeasibility(before, up).lostIn(new DrainFeasibility(after, up));
     }
 
-    /** The same for one replica only, if a partition has several. */
+    /** Returns a copy with a replica count of one. */
     UnmovableReplicas ofOneNode() {
         return new UnmovableReplicas(table, zone, 1, wanted, places);
     }
@@ -50,7 +50,7 @@ public record UnmovableReplicas(String table, Optional<String> zone, int replica
                 table, zone, replicas + other.replicas, Math.max(wanted, other.wanted), Math.min(places, other.places));
     }
 
-    /** A message for operators: how many replicas cannot move, why, and what helps. */
+    /** A message for operators: how many replicas cannot move, why, and how to fix it. */
     public String sentence() {
         String what = zone.isPresent() ? "learner" : "replica";
         String nowhere = replicas + " " + what + (replicas == 1 ? "" : "s") + " cannot be moved: table '" + table

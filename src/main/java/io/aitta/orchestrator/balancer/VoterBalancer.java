@@ -13,8 +13,8 @@ import java.util.Optional;
 
 /**
  * Finds the best placement for the voters of a table, by weights and zones, and the fewest moves that lead there.
- * Replicas that have no other place stay where they are and do not count, even if their node should have none. A move
- * to a node that is temporarily down waits until the node is back.
+ * Replicas that have nowhere else to go stay where they are and are ignored, even if their node should have none. A
+ * move to a node that is temporarily down waits until the node is back.
  */
 final class VoterBalancer {
     private final TableShares shares;
@@ -63,7 +63,7 @@ final class VoterBalancer {
         return targets.get(partition);
     }
 
-    /** Whether some nodes that should have a voter of the partition lack it. */
+    /** Whether any target node is still missing its voter of the partition. */
     boolean isOpen(int partition) {
         return !holdings.get(partition).voters().containsAll(targets.get(partition));
     }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.DoubleFunction;
 import java.util.stream.IntStream;
 
-/** Divides a number in proportion to weights, within limits: first into fractions, then into whole numbers. */
+/** Divides a number in proportion to weights, within limits: first into fractions, then into integers. */
 final class WeightedShares {
     // Far larger than the error of the bisection, far smaller than any real difference between shares.
     private static final double TOLERANCE = 1e-6;
@@ -50,7 +50,7 @@ final class WeightedShares {
 
     /**
      * Rounds each fraction up or down, so that the results add up to {@code total}. The fractions must add up to it
-     * too, or allow such a rounding. Those with the highest claim beyond their fraction are rounded up.
+     * too, or allow such a rounding. Those with the largest sum of remainder and claim are rounded up.
      */
     static int[] rounded(double[] fractions, double[] claims, int total) {
         int[] whole = new int[fractions.length];

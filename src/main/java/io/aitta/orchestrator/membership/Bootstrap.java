@@ -14,10 +14,10 @@ import java.util.stream.Collectors;
 
 /**
  * Decides which cluster a group of nodes belongs to: one that some of them remember, or a new one. A new cluster is
- * bootstrapped only if all seeds are present and every present node has said that it remembers none. A remembered
- * cluster is continued if more than half of the present nodes remember it. When all nodes have introduced themselves,
- * or the wait has timed out, fewer are enough: the cluster that most nodes remember is continued. If the nodes remember
- * different versions of it, the newest is used.
+ * bootstrapped only if all seeds are present and every present node reports that it has no previous cluster. A
+ * remembered cluster is resumed if more than half of the present nodes remember it. When all nodes have introduced
+ * themselves, or the wait has timed out, fewer are enough: the cluster that most nodes remember is resumed. If the
+ * nodes remember different versions of it, the newest is used.
  */
 public final class Bootstrap {
     /** The introduction of a node that joins: the node, and the cluster it remembers. */
@@ -38,7 +38,7 @@ public final class Bootstrap {
 
     /**
      * @param introductions the introductions in the order of arrival, one for each node
-     * @param present the nodes that are there now
+     * @param present the nodes that are currently present
      * @param seeds HOST:PORT of the cluster ports of nodes that a new cluster needs
      * @param expectNodes minimum number of nodes of a new cluster, at least 1
      * @param metaReplicas how many members {@code _meta} of a new cluster should have, at least 1
@@ -87,11 +87,11 @@ public final class Bootstrap {
                 .toList();
         Map<String, Long> votes =
                 known.stream().collect(Collectors.groupingBy(KnownCluster::clusterId, Collectors.counting()));
-        // If several clusters are remembered by equally many nodes, the first one counts.
+        // On a tie, the first cluster wins.
         return known.stream()
                 .reduce((most, next) -> votes.get(next.clusterId()) > votes.get(most.clusterId()) ? next : most)
                 .filter(most -> done || 2 * votes.get(most.clusterId()) > present)
-                // Some nodes may have missed changes of _meta's members, so the newest version counts.
+                // Some nodes may have missed changes of _meta's members, so use the newest version.
                 .map(most ->
                         known.stream().reduce(most, (newest, other) -> other.isNewerThan(newest) ? other : newest));
     }

@@ -56,7 +56,7 @@ public record BrokenLinks<N>(Map<N, Set<N>> observers) {
      * but all nodes with the same information choose the same ones.
      *
      * @param members nodes that are not removed yet; reports of other nodes are ignored
-     * @param age decides if two nodes are unreachable for the same number of others: the one that sorts first is kept
+     * @param age breaks ties: the node that sorts first is kept
      */
     public Set<N> nodesToRemove(Collection<N> members, Comparator<N> age) {
         List<N> left = new ArrayList<>(members);

@@ -20,7 +20,10 @@ public final class DowningRule {
     private static final long EXITED_MILLIS = 1_000;
     private static final long SILENT_MILLIS = 3_000;
 
-    /** Under overload, Pekko's failure detector may miss a member for seconds although its replicas respond. */
+    /**
+     * Under overload, Pekko's failure detector may mark a member unreachable for seconds while its replicas still
+     * respond.
+     */
     private static final long ALIVE_MILLIS = 15_000;
 
     /** What the replication connection says about a member that Pekko cannot reach. */
@@ -33,9 +36,9 @@ public final class DowningRule {
     private DowningRule() {}
 
     /**
-     * @param millis for how long the member has been unreachable
+     * @param millis how long the member has been unreachable
      * @param isBlocking whether a member cannot join or leave, or an admin command cannot run, until it is removed
-     * @return for the log; empty if the member stays
+     * @return the reason to log; empty if the member stays
      */
     public static Optional<String> reasonToRemove(Sign sign, long millis, boolean isBlocking, long removeAfterMillis) {
         if (sign == Sign.EXITED && millis >= EXITED_MILLIS) {
@@ -50,9 +53,9 @@ public final class DowningRule {
     }
 
     /**
-     * Whether one side of a partition may remove the other. It may if it has most nodes of the topology, or at least
-     * half of the members together with most voters of {@code _meta}. Nodes that the topology does not know yet do not
-     * count, or they could turn a minority into a majority.
+     * Whether one side of a network partition may remove the other. It may if it has a majority of the topology's
+     * nodes, or at least half of the members together with a majority of the voters of {@code _meta}. Nodes that the
+     * topology does not know yet do not count, or they could turn a minority into a majority.
      *
      * @param here the nodes on this side, including those that wait to join
      * @param members the full members of the Pekko cluster on both sides

@@ -45,12 +45,12 @@ public final class SeedElection {
      * A message from one node to another.
      *
      * @param address the sender's cluster address, HOST:PORT
-     * @param cluster the cluster that the sender remembers; empty: none
+     * @param cluster the cluster that the sender remembers; empty for none
      * @param vote the address of the node that should start the cluster, in the sender's view
-     * @param members number of members in its running cluster; 0: it is in none
-     * @param oldest the address of the node that started that cluster; empty: none
-     * @param sentAt sending time on the sender's clock
-     * @param responses {@code sentAt} of the receiver's last message; 0: none
+     * @param members number of members in its running cluster; 0 if it has not joined one
+     * @param oldest the address of the node that started that cluster; empty for none
+     * @param sentAt send time on the sender's clock
+     * @param responses {@code sentAt} of the receiver's last message; 0 for none
      */
     public record Announcement(
             NodeId node,
@@ -69,7 +69,7 @@ public final class SeedElection {
         /** Start the cluster; others will join. */
         record Begin() implements Step {}
 
-        /** Join the running cluster that this node is in. */
+        /** Join the running cluster through the member at this address. */
         record Join(String address) implements Step {}
 
         /** Stop this node, because its seeds belong to another cluster. */
@@ -91,7 +91,7 @@ public final class SeedElection {
 
     /**
      * @param address this node's HOST:PORT for other nodes, written as in {@code seeds}
-     * @param cluster the cluster that the node remembers; empty: none
+     * @param cluster the cluster that the node remembers; empty for none
      * @param nodes the nodes of that cluster; empty if there is none
      * @param seeds may contain {@code address}
      * @param lastSeen the addresses that the cluster's nodes had when this node stopped
@@ -137,12 +137,12 @@ public final class SeedElection {
         }
     }
 
-    /** An announcement to another node while this node is in no running cluster. */
+    /** The announcement to send while this node has not joined a running cluster. */
     public Announcement announcementFor(String other, long now) {
         return announcementFor(other, now, cluster, 0, "");
     }
 
-    /** An announcement to another node from this node as a member of a running cluster. */
+    /** The announcement to send once this node is a member of a running cluster. */
     public Announcement announcementFor(String other, long now, String ofCluster, int members, String oldest) {
         var last = received.get(other);
         long responses = last == null ? 0 : last.announcement().sentAt();
@@ -193,10 +193,7 @@ public final class SeedElection {
         return formsSameCluster(announcement) && announcement.vote().equals(announcement.address());
     }
 
-    /**
-     * Whether the other node is not in a running cluster either, and remembers the same cluster as this node, or also
-     * none.
-     */
+    /** Whether the other node has not joined a running cluster either, and both remember the same cluster or none. */
     private boolean formsSameCluster(Announcement announcement) {
         return announcement.members() == 0 && announcement.cluster().equals(cluster);
     }
@@ -261,7 +258,7 @@ public final class SeedElection {
      * bootstrapped cluster is better than one that is not bootstrapped yet. Then the larger cluster is better, and then
      * the one whose oldest member has the lower address.
      *
-     * @param cluster the member's cluster; empty: it is not bootstrapped yet
+     * @param cluster the member's cluster; empty if it is not bootstrapped yet
      * @param members its number of members
      * @param oldest the address of the node that started it
      */

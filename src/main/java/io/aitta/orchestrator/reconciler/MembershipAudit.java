@@ -27,7 +27,7 @@ import java.util.Set;
 final class MembershipAudit {
     /** The maximum number of partitions that are checked at the same time. */
     static final int AT_ONCE = 200;
-    /** A partition without a report for this time is checked again after all others. */
+    /** A partition that sends no report for this long goes to the back of the queue. */
     private static final long TIMEOUT_NANOS = 5_000_000_000L;
 
     /** @param replicas the replicas at {@code epoch}; a report only counts if they are still the same */

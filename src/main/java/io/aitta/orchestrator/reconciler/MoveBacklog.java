@@ -27,9 +27,9 @@ import java.util.function.BiFunction;
 import java.util.function.ToIntFunction;
 
 /**
- * The planned moves that have not begun. Planning a large cluster takes long, so a plan is kept until all its moves
- * that can begin have begun, or until its inputs change: nodes, tables, which nodes are up, or a move that has failed.
- * While disk space is short, plans are also renewed periodically. Not thread-safe.
+ * The planned moves that have not started yet. Planning is expensive in a large cluster, so a plan is reused until all
+ * its eligible moves have started, a move fails, or the nodes, their reachability or the tables change. While disk
+ * space is low, the plan is also recomputed periodically. Not thread-safe.
  */
 final class MoveBacklog {
     /** The maximum number of plans in a row if only the preferred primaries change between them. */
@@ -50,7 +50,7 @@ final class MoveBacklog {
             int keepingLearners,
             long lastCancelled) {}
 
-    /** The number of moves that have begun and that are in progress. */
+    /** The number of moves that have started and that are in progress. */
     private record Progress(long begun, int inProgress) {}
 
     private PlanInputs planInputs;
@@ -95,7 +95,7 @@ final class MoveBacklog {
             arePreferencesGiven = false;
         } else if (now.nowNanos() - plannedAtNanos >= Reconciler.TURN_NANOS
                 && !(plan.shortages().isEmpty() && waiting.stream().allMatch(budget::fits))) {
-            // No event announces that free space has changed.
+            // Replan periodically, because changes in free space do not raise an event.
             replan(now);
         }
     }
@@ -173,8 +173,8 @@ final class MoveBacklog {
     }
 
     /**
-     * The moves that may begin now, the most urgent first, within the limits. Moves of groups without a majority do not
-     * count towards the limits, because they cannot continue. No move begins in such a group.
+     * The moves that may start now, the most urgent first, within the limits. Moves of groups without a majority do not
+     * count towards the limits, because they cannot continue. No move starts in such a group.
      */
     List<PlannedMove> begin(ReconcileContext now) {
         Topology topology = now.topology();

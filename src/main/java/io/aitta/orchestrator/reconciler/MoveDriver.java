@@ -20,8 +20,8 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Advances the moves in progress, by the rules of {@link MoveSteps}. It has writes throttled if a learner cannot catch
- * up, and cancels moves whose target is unreachable for too long or runs out of disk space. Not thread-safe.
+ * Advances the moves in progress, by the rules of {@link MoveSteps}. It throttles writes if a learner cannot catch up,
+ * and cancels moves whose target is unreachable for too long or runs out of disk space. Not thread-safe.
  */
 final class MoveDriver {
     private final Reconciler.Settings settings;
@@ -162,7 +162,7 @@ final class MoveDriver {
         slowDown(move, report, now);
     }
 
-    /** Turns a cancelled move into a failed one if this orchestrator has cancelled it by itself. */
+    /** Marks a cancelled move as failed if the orchestrator itself cancelled it. */
     private MoveEnd explained(Move move, MoveEnd end, NodeUptimes times) {
         if (end.outcome() != Outcome.CANCELLED) {
             return end;
@@ -195,7 +195,7 @@ final class MoveDriver {
                 move.id(),
                 new Lag(nanos, match, nanos),
                 (last, next) -> last.match.equals(match) ? last : new Lag(last.sinceNanos, match, nanos));
-        // Slower writes do not help a learner that takes no entries at all.
+        // Throttling does not help a learner that is making no progress at all.
         if (nanos - lag.sinceNanos >= settings.slowDownAfterNanos()
                 && nanos - lag.progressNanos < settings.targetTimeoutNanos()) {
             now.submit(new ReplicaCommand.SlowDown(

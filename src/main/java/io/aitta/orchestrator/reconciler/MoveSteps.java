@@ -27,13 +27,13 @@ import java.util.Optional;
  * </pre>
  *
  * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority
- * of the remaining ones work. A new replica that should remain a learner is never promoted.
+ * of the remaining voters are working. A new replica that should remain a learner is never promoted.
  *
  * <p>Two orchestrators may work at the same time, and commands may arrive late. So the primary's node checks each
  * command against its own topology ({@link #allows}), and rejects commands for finished moves.
  */
 public final class MoveSteps {
-    /** A voter that lacks at most this number of entries can take over as primary almost immediately. */
+    /** A voter that lacks at most this many entries can take over as primary almost immediately. */
     static final int CLOSE_ENTRIES = 64;
 
     private MoveSteps() {}
@@ -200,7 +200,7 @@ public final class MoveSteps {
 
     /**
      * Whether a topology allows a command. The primary's node checks this with its own topology, just before it passes
-     * the command to the replica, in the order of arrival. A node's topology never goes back, so after a command for a
+     * the command to the replica, in the order of arrival. A node's topology never regresses, so after a command for a
      * move, no command for an earlier move is accepted. If the node does not know the move yet, the command will be
      * retried.
      */
@@ -224,7 +224,7 @@ public final class MoveSteps {
     }
 
     private static boolean isAddedBy(NodeId learner, Move move) {
-        // A move that was cancelled too late is finished, but no learner has to be added for it any more.
+        // A move that was cancelled too late runs to completion, but no longer needs a learner to be added.
         return move != null && !move.cancelling() && move.to().equals(Optional.of(learner));
     }
 

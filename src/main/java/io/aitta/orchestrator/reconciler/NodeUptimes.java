@@ -12,8 +12,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Tracks how long nodes have been up or unreachable. It counts from the start of this orchestrator, so a new
- * orchestrator waits for the full time again. Not thread-safe.
+ * Tracks how long nodes have been up or unreachable. The timers restart when a new orchestrator takes over. Not
+ * thread-safe.
  */
 final class NodeUptimes {
     private final Map<NodeId, Long> healthySince = new HashMap<>();
@@ -56,7 +56,7 @@ final class NodeUptimes {
         return back;
     }
 
-    /** Whether a node takes replicas and has none. It may have been lost before this orchestrator started. */
+    /** Whether a node is eligible for replicas but has none. It may have been lost before this orchestrator started. */
     private static boolean isEmptied(NodeInfo node, Topology topology) {
         return node.weight() > 0
                 && !node.draining()
@@ -81,7 +81,7 @@ final class NodeUptimes {
         return healthySince.containsKey(node);
     }
 
-    /** How long the node has been up and not unhealthy; 0 if it is unreachable or unhealthy. */
+    /** How long the node has been up and healthy; 0 if it is unreachable or unhealthy. */
     long healthyFor(NodeId node) {
         Long since = healthySince.get(node);
         return since == null ? 0 : nowNanos - since;

@@ -17,12 +17,12 @@ import java.util.Map;
  *
  * @param serving whether the primary has committed an entry of its own term, and no primary transfer is in progress
  * @param transferring whether a primary transfer is in progress; writes are not accepted meanwhile
- * @param settled whether the last change of membership is committed, so that another may begin
+ * @param settled whether the last membership change is committed, so that another may start
  * @param slowedFor the learner for which writes are throttled; null if there is none
  * @param peers all other members, voters and learners
- * @param epoch the epoch of the topology that the primary's node knew when it began this report. From then on, the node
- *     rejects commands that this topology does not allow ({@link MoveSteps#allows}). Commands that it accepted before
- *     are included in the report, because the report waits behind them in the replica's queue
+ * @param epoch the epoch of the topology that the primary's node knew when it started this report. From then on, the
+ *     node rejects commands that this topology does not allow ({@link MoveSteps#allows}). Commands that it accepted
+ *     before are included in the report, because the report waits behind them in the replica's queue
  */
 public record PartitionReport(
         PartitionId partition,

@@ -47,7 +47,7 @@ final class PrimaryTransfers {
         return inProgress.keySet();
     }
 
-    /** The time of the next check, even if nothing happens before. */
+    /** The latest time at which to check again. */
     long nextAt() {
         return nextAt;
     }

@@ -28,15 +28,15 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * Decides what the orchestrator does by itself: it begins the moves that the {@link Planner} wants, advances them by
- * {@link MoveSteps}, ends them, and transfers primary roles to the preferred replicas. Deterministic: its inputs are
- * the time, the state of the nodes and reports on groups; its outputs are commands for the topology and for primaries.
- * Besides the topology, it only remembers how long nodes have been unreachable and what it has tried, so another
- * instance can take over at any time.
+ * The orchestrator's control loop: it starts the moves that the {@link Planner} proposes, advances them by
+ * {@link MoveSteps}, completes them, and transfers primary roles to the preferred replicas. Deterministic: its inputs
+ * are the time, the state of the nodes and reports on groups; its outputs are commands for the topology and for
+ * primaries. Besides the topology, it only remembers how long nodes have been unreachable and what it has tried, so
+ * another instance can take over at any time.
  *
- * <p>Two instances can work at the same time without harm. A write is rejected if the other instance has changed the
- * topology. A replica command is bound to a primary's term, and its node checks it again ({@link MoveSteps#allows}). A
- * report counts only if its node knew the relevant topology. Not thread-safe.
+ * <p>Two instances can safely run at the same time. A write is rejected if the other instance has changed the topology.
+ * A replica command is bound to a primary's term, and its node checks it again ({@link MoveSteps#allows}). A report
+ * counts only if its node knew the relevant topology. Not thread-safe.
  */
 public final class Reconciler {
     /**
@@ -64,7 +64,7 @@ public final class Reconciler {
      * @param writes commands for the topology in this order; one epoch may have several
      * @param commands commands for primaries
      * @param watch partitions whose reports are needed for the next call
-     * @param planned number of moves that have not begun
+     * @param planned number of moves that have not started
      * @param shortages the moves that are not planned for lack of disk space
      * @param wakeAtNanos when to call again at the latest; {@link Long#MAX_VALUE}: no limit
      */
@@ -90,8 +90,7 @@ public final class Reconciler {
     private final MembershipAudit audit = new MembershipAudit();
     private Optional<Topology> last = Optional.empty();
     /**
-     * Tables that must not be balanced, because only a change of the nodes made them due. Empty if balancing is
-     * automatic.
+     * Tables that are due only because the nodes changed, and must not be balanced. Empty if balancing is automatic.
      */
     private final Set<String> dueByNodes = new HashSet<>();
 
@@ -108,15 +107,15 @@ public final class Reconciler {
     }
 
     /**
-     * Decides the next actions. Must be called after each change of the topology or of the nodes, when reports have
-     * arrived, and at the requested time. If a new plan is needed, this takes up to a second for 10,000 partitions.
+     * Decides the next actions. Must be called whenever the topology or the nodes change, when reports have arrived,
+     * and at the requested time. If a new plan is needed, this takes up to a second for 10,000 partitions.
      *
      * @param up nodes that can be reached now, without those whose disks hang
      * @param unhealthy nodes that can be reached, but must not be given primaries
      * @param capacity measured after the last move has ended
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
-     * @param wallMillis milliseconds since 1970, for display only
+     * @param wallMillis Unix time in milliseconds, for display only
      */
     public Actions decide(
             Topology topology,
@@ -159,7 +158,7 @@ public final class Reconciler {
                 wakeAt(!watch.isEmpty(), nowNanos));
     }
 
-    /** A command that covers all the given things; none if there are none. */
+    /** Returns one command for all the items, or no command if the list is empty. */
     private static <T> List<TopologyCommand> commandFor(List<T> things, Function<List<T>, TopologyCommand> command) {
         return things.isEmpty() ? List.of() : List.of(command.apply(things));
     }
@@ -217,7 +216,7 @@ public final class Reconciler {
                 balanced.clear();
             }
         } else {
-            // They are reported until the topology shows it.
+            // Automatic balancing is off, so report these tables as balanced until the topology reflects that.
             dueByNodes.addAll(newlyDueByNodes(topology));
             dueByNodes.removeIf(
                     table -> topology.table(table).filter(TableInfo::balanceDue).isEmpty());

@@ -33,9 +33,9 @@ public sealed interface ReplicaCommand {
     record SlowDown(PartitionId partition, NodeId primary, Term term, NodeId learner) implements ReplicaCommand {}
 
     /**
-     * Force recovery of the partition, because its majority is permanently lost. {@code primary} is one of the survivors.
-     * It makes {@code survivors} the whole group, and starts an election. {@code term} is ignored. Data that only the
-     * lost replicas had is lost.
+     * Force recovery of the partition, because its majority is permanently lost. {@code primary} is one of the
+     * survivors. It makes {@code survivors} the whole group, and starts an election. {@code term} is ignored. Data that
+     * only the lost replicas had is lost.
      */
     record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors)
             implements ReplicaCommand {}

@@ -29,7 +29,7 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
 
 /**
  * The orchestrator changes the topology, one change at a time: it decides the change, writes it to {@code _meta}
- * through {@link ChangeWriter}, sends it to all nodes, and replies. The next change begins when the outcome of the last
+ * through {@link ChangeWriter}, sends it to all nodes, and replies. The next change starts when the outcome of the last
  * one is certain. If another orchestrator wrote its change first, this one decides again on the new topology, unless
  * the other has executed the same request.
  */
@@ -103,7 +103,7 @@ final class ActiveOrchestrator extends Phase {
         return builder.onSignal(PostStop.class, signal -> closed()).onSignal(PreRestart.class, signal -> closed());
     }
 
-    /** Any message may make the next change possible. */
+    /** Registers a handler, and tries the next change after it, because any message may unblock one. */
     private <M extends OrchestratorMessage> void on(
             ReceiveBuilder<OrchestratorMessage> builder, Class<M> type, Consumer<M> handler) {
         builder.onMessage(type, message -> {
@@ -193,7 +193,7 @@ final class ActiveOrchestrator extends Phase {
 
     // ---- one change after the other -----------------------------------------------------------------------------
 
-    /** Begins the next task if none is in progress. */
+    /** Starts the next task if none is in progress. */
     private Behavior<OrchestratorMessage> next() {
         while (work == null) {
             Work taken = takeWork();

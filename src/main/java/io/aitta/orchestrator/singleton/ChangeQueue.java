@@ -32,7 +32,7 @@ final class ChangeQueue {
         this.capacity = capacity;
     }
 
-    /** Adds a request. If it waits already, it keeps its place. */
+    /** Enqueues a request. A request that is already queued keeps its position. */
     void offer(Change change, long nowNanos) {
         var request = change.request();
         if (waiting.stream().anyMatch(queued -> queued.requestId().equals(request.requestId()))) {
@@ -57,7 +57,7 @@ final class ChangeQueue {
         change.request().replyTo().tell(rejected.unless(change.request().again()));
     }
 
-    /** The next request; null if none waits. */
+    /** The next request, or null if the queue is empty. */
     Waiting poll() {
         return waiting.poll();
     }
@@ -67,13 +67,13 @@ final class ChangeQueue {
         waiting.addFirst(taken);
     }
 
-    /** Rejects the requests whose deadline is near. They have not begun, so nothing has happened. */
+    /** Rejects the requests whose deadline is near. They have not started, so nothing has happened. */
     void rejectLate(long nowNanos, String why) {
         waiting.stream().filter(queued -> queued.isLate(nowNanos)).forEach(queued -> rejectLate(queued.change(), why));
         waiting.removeIf(queued -> queued.isLate(nowNanos));
     }
 
-    /** Rejects a request that has not begun. */
+    /** Rejects a request that has not started. */
     static void rejectLate(Change change, String why) {
         reject(change, ErrorReason.DEADLINE_EXCEEDED, "nothing was changed: " + why);
     }

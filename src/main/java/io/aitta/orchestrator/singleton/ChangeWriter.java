@@ -48,7 +48,7 @@ final class ChangeWriter {
     }
 
     /**
-     * Called when nobody waits for the change any more.
+     * Called when the requester has stopped waiting for the change.
      *
      * @return the rejection if the change will never be written; null if it may have been written: the writer then
      *     continues

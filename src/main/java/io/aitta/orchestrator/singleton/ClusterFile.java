@@ -75,7 +75,7 @@ public final class ClusterFile {
         replace(clusterFile, encode(cluster).toByteArray());
     }
 
-    /** The last cached topology; empty if there is none or it is corrupt. It only speeds up the start. */
+    /** The last cached topology; empty if there is none or it is corrupt. It only speeds up startup. */
     public synchronized Optional<Topology> cachedTopology() {
         try {
             return read(topologyFile).map(TopologyCodec::decode);

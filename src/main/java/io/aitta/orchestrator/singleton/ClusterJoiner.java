@@ -63,16 +63,16 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
 
     /** Receives the progress of joining. Called on the joiner's thread. */
     public interface Listener {
-        /** The node is in no cluster yet, and {@code why} is the reason. */
+        /** The node has not joined a cluster yet, for the given reason. */
         void waits(String why);
 
         /** A member of the node's own cluster has responded, and has its replication port at this address. */
         void found(NodeId member, String host, int replicationPort);
 
-        /** Most of the cluster's nodes have formed it elsewhere. This node must leave and start again. */
+        /** Most of the cluster's nodes have formed it elsewhere. This node must leave and restart. */
         void mustRestart();
 
-        /** The node must not join the nodes in its settings. */
+        /** The node must not join its configured seeds. */
         void rejected(String message);
     }
 
@@ -210,7 +210,7 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
         if (lastJoined == 0 || now() - lastJoined > JOIN_LIMIT_NANOS) {
             carryOut(election.decide(now()));
         }
-        // Ask while joining too: it may fail, and by then the earlier responses are too old.
+        // Keep polling while joining: if the join fails, the earlier responses will be stale.
         if (!election.vote().equals(lastVote) || now() - lastAsked > ASK_AGAIN_NANOS) {
             askAll();
         }
@@ -309,13 +309,14 @@ public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message>
     private void tell(String address, boolean request) {
         Announcement announcement;
         if (isRemoved.getAsBoolean()) {
-            // Its outdated membership is larger than that of the real cluster, so a starting node would prefer it.
+            // A removed node stays silent. Its stale member list is larger than the real one, so starting nodes would
+            // prefer it.
             return;
         } else if (isMember()) {
             var members = members();
             announcement = election.announcementFor(address, now(), clusterId(), members.size(), oldestOf(members));
         } else if (hasJoined) {
-            // This node is leaving. Others cannot join it, and it bootstraps no cluster.
+            // This node is leaving. Others cannot join it, and it will not bootstrap a cluster.
             return;
         } else {
             announcement = election.announcementFor(address, now());

@@ -16,7 +16,7 @@ import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
  * has the rules.
  */
 final class DiscoveringOrchestrator extends Phase {
-    // The time when the first node reported that it remembers a cluster; null before.
+    // When a node first reported a previous cluster; null until then.
     private Long firstMemoryNanos;
 
     DiscoveringOrchestrator(SharedState shared) {

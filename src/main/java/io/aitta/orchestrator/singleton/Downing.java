@@ -33,7 +33,7 @@ import org.apache.pekko.cluster.typed.Subscribe;
 
 /**
  * Removes unreachable members from the Pekko cluster when {@link DowningRule} says so. It runs on every node. Pekko's
- * split brain resolver would not do: it stops the minority, which must keep voting and serving eventual reads.
+ * split brain resolver is unsuitable: it stops the minority, which must keep voting and serving eventual reads.
  */
 public final class Downing extends AbstractBehavior<Object> {
     private static final Duration TICK = Duration.ofMillis(250);
@@ -49,7 +49,7 @@ public final class Downing extends AbstractBehavior<Object> {
     private final BooleanSupplier isOrchestratorAwaited;
     private final long removeAfterMillis;
 
-    /** A member that is back on the replication port gets its full time again to become reachable. */
+    /** Includes the link state, so that a member's timeout restarts when its replication connection comes back. */
     private record Suspect(UniqueAddress member, boolean isLinked) {}
 
     /** Time is counted in ticks, so that a pause of this node does not count against others. */

@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Finds two processes with the same node id, for example after a data directory was copied. The younger process is
- * rejected, but only after some time: it may be the same node, started again on another machine before the cluster has
- * noticed that its old process is dead. Not thread-safe.
+ * Detects two processes with the same node id, for example after a data directory was copied. The younger process is
+ * rejected, but only after a grace period: it may be the same node, started again on another machine before the cluster
+ * has noticed that its old process is dead. Not thread-safe.
  */
 final class DuplicateDetector {
     enum Verdict {

@@ -38,7 +38,7 @@ final class LoadingOrchestrator extends Phase {
     LoadingOrchestrator(SharedState shared, KnownCluster cluster) {
         super(shared);
         this.cluster = cluster;
-        // Each node is checked before it counts, because some may belong to another cluster.
+        // Validate each node again, because some may belong to another cluster.
         var unchecked = List.copyOf(shared.hellos.values());
         shared.hellos.clear();
         unchecked.forEach(this::onHello);
@@ -164,7 +164,7 @@ final class LoadingOrchestrator extends Phase {
         if (written instanceof Written.Done) {
             return new ActiveOrchestrator(shared, initial, new RecentRequests());
         }
-        // This write or another orchestrator's may have succeeded. Reading shows it.
+        // This write or another orchestrator's may have succeeded. Read again to find out.
         return retryLater("the first epoch could not be written (" + written + ")");
     }
 

@@ -208,7 +208,7 @@ public final class Orchestrator {
             return getContext().getLog();
         }
 
-        /** The reason why waiting changes cannot be made yet. */
+        /** Why waiting changes cannot be made yet. */
         abstract String whyWaiting();
 
         abstract ReceiveBuilder<OrchestratorMessage> handlers(ReceiveBuilder<OrchestratorMessage> builder);

@@ -58,7 +58,8 @@ public sealed interface OrchestratorReply extends CborMessage {
         }
 
         /**
-         * This rejection, or {@link Unknown} if an earlier orchestrator got the request too and may still execute it.
+         * Returns this rejection, or {@link Unknown} if an earlier orchestrator got the request too and may still
+         * execute it.
          */
         OrchestratorReply unless(boolean mayHaveHappened) {
             return mayHaveHappened
@@ -71,7 +72,7 @@ public sealed interface OrchestratorReply extends CborMessage {
     record Unknown(String message) implements OrchestratorReply {}
 
     /**
-     * @param movesPlanned the number of planned moves that have not begun; empty before the first plan
+     * @param movesPlanned the number of planned moves that have not started; empty before the first plan
      * @param shortages the moves that are not planned for lack of disk space
      */
     record Status(OptionalInt movesPlanned, List<SpaceShortage> shortages) implements OrchestratorReply {

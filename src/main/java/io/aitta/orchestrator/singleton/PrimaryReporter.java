@@ -43,7 +43,7 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
     private final TopologyView view;
     private final ActorRef<OrchestratorMessage> orchestrator;
     private final Map<PartitionId, Primary> pending = new HashMap<>();
-    // True if a report has been added since the last sending.
+    // Whether a report has been added since the last send.
     private boolean isGathering;
 
     static Behavior<Message> create(TopologyView view, ActorRef<OrchestratorMessage> orchestrator) {

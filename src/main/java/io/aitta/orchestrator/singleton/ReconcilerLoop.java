@@ -36,8 +36,8 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * watches, and executes its decisions. Used only by the orchestrator's thread. The reconciler itself runs on another
  * thread, one decision at a time, because planning can take long.
  *
- * <p>Replica commands are sent even while a change of the topology is being written. When a replica of {@code _meta}
- * moves, that write may be waiting for the command. If nothing is watched and nothing has changed, the loop is idle.
+ * <p>Replica commands are sent even while a topology change is being written. When a replica of {@code _meta} moves,
+ * that write may be waiting for the command. If nothing is watched and nothing has changed, the loop is idle.
  */
 final class ReconcilerLoop {
     /** {@link Reconciler#decide}. Called by one thread at a time. */
@@ -61,12 +61,14 @@ final class ReconcilerLoop {
     /** The delay after a failure, and after changes that were rejected. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** How long a measurement of the disks is used. */
+    /** How long a disk capacity measurement is cached. */
     private static final long CAPACITY_MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** Short, because a decision waits for the measurement. */
     private static final Duration CAPACITY_TIMEOUT = Duration.ofMillis(500);
 
-    /** @param movesEnded a move that ends is no longer counted as incoming data, so the free space must include it */
+    /**
+     * @param movesEnded when this changes, disks are measured again, because a finished move no longer reserves space
+     */
     private record Measurement(
             CompletionStage<DiskCapacity> capacity, Set<NodeId> nodes, long movesEnded, long atNanos) {}
 
@@ -137,9 +139,7 @@ final class ReconcilerLoop {
         onNews();
     }
 
-    /**
-     * Writes commands, or keeps them for the next write. Commands that hold only for their epoch are not kept.
-     */
+    /** Writes commands, or keeps them for the next write. Commands that are valid only for their epoch are not kept. */
     private void write(List<TopologyCommand> decided) {
         if (isWriting) {
             decided.stream()
@@ -246,8 +246,7 @@ final class ReconcilerLoop {
             schedule();
             return;
         }
-        // So planning takes at most half of a thread's time, even if there is much to plan or the topology changes
-        // often.
+        // Limit planning to half of a thread's time, even if plans are large or the topology changes often.
         notBeforeNanos = now + (now - begunNanos);
         last = reconciled.actions();
         reports.keySet().retainAll(last.watch());

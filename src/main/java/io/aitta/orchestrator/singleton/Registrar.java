@@ -21,12 +21,12 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Registers its node with the orchestrator, and learns which cluster the node belongs to. It sends a hello until it
- * gets a response, and rarely after that. It starts again when the orchestrator has moved, because a new one needs all
- * hellos, and when the topology no longer lists this node.
+ * Registers its node with the orchestrator, and learns which cluster the node belongs to. It resends its hello until it
+ * gets a response, and only occasionally after that. It registers again when the orchestrator has moved, because a new
+ * one needs all hellos, and when the topology no longer lists this node.
  *
- * <p>It learns from the welcome and from the topology which nodes hold {@code _meta}, and stores that on disk before it
- * tells anyone.
+ * <p>It learns from the welcome and from the topology which nodes hold {@code _meta}, and stores that on disk before
+ * notifying the rest of the node.
  */
 final class Registrar extends AbstractBehavior<RegistrarMessage> {
     private static final int INTERVAL_FACTOR_WHEN_WELCOMED = 10;
@@ -157,7 +157,7 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
         }
     }
 
-    /** Writes the newest version, one at a time, so that an older one never comes last. */
+    /** Writes the newest version. Writes are serialized, so that an older version never overwrites a newer one. */
     private void write() {
         isWriting = true;
         KnownCluster cluster = learned;
@@ -183,8 +183,8 @@ final class Registrar extends AbstractBehavior<RegistrarMessage> {
     }
 
     /**
-     * Tries again if the disk has failed, because it may only be full for a while. Other failures are final: the files
-     * belong to another cluster, or are corrupt.
+     * Retries after a disk error, because the disk may only be temporarily full. Other failures are fatal: the files
+     * are corrupt or belong to another cluster.
      */
     private Behavior<RegistrarMessage> cannotRemember(Throwable thrown) {
         Throwable failure = thrown instanceof CompletionException ? thrown.getCause() : thrown;

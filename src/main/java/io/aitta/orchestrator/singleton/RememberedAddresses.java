@@ -15,8 +15,8 @@ import java.util.TreeSet;
  *
  * <p>A node at a new address may be a copy of another node's disk. If it contacted the nodes that it remembers, it
  * would take the original's place in the cluster. So it must either name one of them as a seed, or be told that the
- * whole cluster has been relocated. It then forgets the old addresses for good, also those of nodes that were not
- * copied.
+ * whole cluster has been relocated. It then forgets the old addresses permanently, including those of nodes that were
+ * not copied.
  *
  * <p>Addresses are HOST:PORT of cluster ports. They are compared as text, as Pekko's remoting does, so a node whose
  * host name resolves to another IP address has not moved.

@@ -14,10 +14,7 @@ import org.apache.pekko.actor.typed.Props;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The topology as this node knows it. Its epoch never goes down, and it never becomes that of another cluster.
- * Thread-safe.
- */
+/** This node's view of the topology. The epoch never decreases, and the cluster id never changes. Thread-safe. */
 public final class TopologyView {
     private static final Logger log = LoggerFactory.getLogger(TopologyView.class);
 
@@ -74,7 +71,7 @@ public final class TopologyView {
     }
 
     /**
-     * Returns the newest topology on disk, with which a restart begins. It soon follows {@link #current}. Use it for
+     * Returns the newest topology on disk, with which a restart starts. It soon follows {@link #current}. Use it for
      * decisions that a restart must not forget. One volatile read.
      */
     public Topology onDisk() {

@@ -81,7 +81,7 @@ public final class ClusterNodeAgents implements NodeAgents {
                     if (response.isEmpty() || !response.get().more() && rest.isEmpty()) {
                         return CompletableFuture.completedFuture(response.map(NodeAgent.Described::report));
                     }
-                    // The replicas of a batch fit into one response, so more only follow if all replicas were
+                    // An explicit batch always fits in one response, so paging is only needed when all replicas were
                     // requested.
                     var reported = response.get().report().replicas();
                     var last =

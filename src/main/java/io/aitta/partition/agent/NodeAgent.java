@@ -52,7 +52,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Reports on this node and its replicas, and forwards commands to replicas. Other nodes reach it through
  * {@link NodeAgents}. The number of partitions in one request is limited, so that every response fits into one message
- * between nodes. A replica that does not respond within the caller's timeout is left out.
+ * between nodes. A replica that does not respond within the caller's timeout is omitted.
  */
 public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
@@ -86,8 +86,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     record Performed(List<Declined> declined) implements CborMessage {}
 
     /**
-     * @param partitions the partitions to describe; empty: all
-     * @param after the last replica of the previous response; null: start with the first one
+     * @param partitions the partitions to describe; empty means all
+     * @param after the last replica of the previous response; null to start with the first one
      */
     record Describe(List<PartitionId> partitions, PartitionId after, ActorRef<Described> replyTo)
             implements Command, CborMessage {}

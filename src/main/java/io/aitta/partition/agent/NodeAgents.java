@@ -30,21 +30,21 @@ public interface NodeAgents {
     /** The maximum number of slow requests in one response, so that it fits a message between nodes. */
     int MAX_SLOW = 1_000;
 
-    /** The reports of the node's primaries on their groups. Partitions with another primary are left out. */
+    /** The reports of the node's primaries on their groups. Partitions with another primary are omitted. */
     CompletionStage<List<PartitionReport>> reports(NodeId node, Collection<PartitionId> partitions, Duration limit);
 
     /**
      * Sends commands to {@code node}, which must be the primary that all of them name.
      *
      * @return the commands that were declined or whose outcome is not known within the limit, with the reason; commands
-     *     that were started are left out
+     *     that were started are omitted
      */
     CompletionStage<List<Declined>> perform(NodeId node, List<ReplicaCommand> commands, Duration limit);
 
     /**
      * Describes the node's replicas, whatever their role. Replicas whose data is still being removed are included.
      *
-     * @param partitions the partitions to describe; empty: all
+     * @param partitions the partitions to describe; empty means all
      */
     CompletionStage<Optional<NodeReport>> describe(NodeId node, Collection<PartitionId> partitions, Duration limit);
 
@@ -53,7 +53,10 @@ public interface NodeAgents {
 
     CompletionStage<Optional<DiskUsage>> diskUsage(NodeId node, Duration limit);
 
-    /** Asks all these nodes for their {@link #diskUsage} at once. Those that do not respond are not listed in the result. */
+    /**
+     * Asks all these nodes for their {@link #diskUsage} at once. Those that do not respond are not listed in the
+     * result.
+     */
     default CompletionStage<DiskCapacity> diskCapacity(Collection<NodeId> nodes, Duration limit) {
         var available = new ConcurrentHashMap<NodeId, Long>();
         var sizes = new ConcurrentHashMap<PartitionId, Long>();
@@ -122,7 +125,7 @@ public interface NodeAgents {
     /**
      * The digest of a replica's content, or the reason why there is none.
      *
-     * @param index the log entry after which the replica was read; 0: the entry is not applied yet
+     * @param index the log entry after which the replica was read; 0 if the entry is not applied yet
      * @param content null unless {@code state} is DONE
      * @param message the error, if {@code state} is FAILED
      */
@@ -160,7 +163,7 @@ public interface NodeAgents {
             double readsPerSecond,
             long uptimeMillis,
             List<Long> primaryTransfers) {
-        /** This report, with the replicas of earlier messages before its own. */
+        /** Returns this report with the replicas from earlier pages prepended. */
         NodeReport after(List<ReplicaReport> earlier) {
             var all = Stream.concat(earlier.stream(), replicas.stream()).toList();
             return new NodeReport(
@@ -183,7 +186,7 @@ public interface NodeAgents {
      * @param failed the binlog is still being replayed or has failed; all following fields are 0 then
      * @param lastTerm term of the last log entry
      * @param receivedBytes bytes received of the snapshot that is being fetched
-     * @param snapshotBytes approximate size of that snapshot; 0: none is being fetched
+     * @param snapshotBytes approximate size of that snapshot; 0 if none is being fetched
      * @param slowedDown whether writes are throttled
      */
     record ReplicaReport(

@@ -30,17 +30,17 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Computes digests of this node's replicas, to compare them with those of other nodes. Each replica is read as it was right
- * after the log entry with the comparison's marker, while it continues to work.
+ * Computes digests of this node's replicas, to compare them with those of other nodes. Each replica is read as it was
+ * right after the log entry with the comparison's marker, while it continues to work.
  *
- * <p>A comparison checks each entry of its partition for the marker, for at most one minute. One replica is read at a time,
- * within the bandwidth of {@link SnapshotLimits}. Results are kept for five minutes after the last request for them. Runs on
- * the dispatcher for bulk work, because it reads the store.
+ * <p>A comparison checks each entry of its partition for the marker, for at most one minute. One replica is read at a
+ * time, within the bandwidth of {@link SnapshotLimits}. Results are kept for five minutes after the last request for
+ * them. Runs on the dispatcher for bulk work, because it reads the store.
  */
 final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
     /**
-     * The maximum number of replicas that wait for their marker or are being read. Each has a snapshot, which may delay the
-     * removal of files.
+     * The maximum number of replicas that wait for their marker or are being read. Each has a snapshot, which may delay
+     * the removal of files.
      */
     static final int MAX_IN_PROGRESS = 64;
 

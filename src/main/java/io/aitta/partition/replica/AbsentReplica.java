@@ -17,16 +17,17 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Receives the requests for a partition whose replica is not running on this node. The senders have an older or newer
- * topology. A request is forwarded to a node that holds the partition. If this node is to hold it, the request waits
- * until {@link ReplicaHost} starts the replica. Otherwise it is rejected, and the sender may try another node.
+ * topology. A request is forwarded to a node that holds the partition. If this node is assigned the partition, the
+ * request waits until {@link ReplicaHost} starts the replica. Otherwise it is rejected, and the sender may try another
+ * node.
  */
 final class AbsentReplica extends AbstractBehavior<Replica.Command> {
-    /** The maximum number of requests that wait for the replica to start. */
+    /** The maximum number of requests waiting for the replica to start. */
     static final int WAITING = 1_000;
 
-    /** The longest time that a request waits, and the time without messages after which this actor stops. */
+    /** The maximum time that a request waits, and the idle timeout of this actor. */
     private static final Duration IDLE = Duration.ofSeconds(5);
-    /** The interval at which waiting requests are handled again. */
+    /** The interval at which waiting requests are retried. */
     private static final Duration TICK = Duration.ofMillis(50);
 
     private final PartitionId id;
@@ -67,7 +68,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
                 .onMessageEquals(Replica.Signal.TICK, () -> waiting.unstashAll(this))
                 .onMessageEquals(Replica.Signal.IDLE, this::onIdle)
                 .onMessageEquals(Replica.Signal.STOP, this::onStop)
-                // The replica was removed, so messages other than requests have no use.
+                // The replica was removed, so ignore everything except requests.
                 .onAnyMessage(other -> this)
                 .build();
     }
@@ -110,7 +111,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
                         .findFirst();
     }
 
-    /** Whether the newest topology gives the partition to this node, and its replica may start soon. */
+    /** Whether the newest topology assigns the partition to this node, and its replica may start soon. */
     private boolean isToCome() {
         return replicaContext.placements().holdersOf(id).contains(replicaContext.self())
                 && !replicaContext.replicas().isSuspended();

@@ -14,7 +14,7 @@ import java.util.function.BiFunction;
 /**
  * Reads the entries of a {@link History} from the journal.
  *
- * @param rows reads the binlog's rows from one sequence number to another, both included
+ * @param rows reads the binlog's rows from one sequence number to another, inclusive
  */
 record BinlogHistory(
         History history, BiFunction<Long, Long, CompletionStage<List<EventRow>>> rows, Corruption corruption)

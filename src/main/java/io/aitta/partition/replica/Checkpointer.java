@@ -17,7 +17,9 @@ import org.slf4j.LoggerFactory;
  * node. It happens periodically, and earlier if much was written.
  */
 public final class Checkpointer {
-    /** After a restart, all entries since the last checkpoint are in memory together, so they must fit into the heap. */
+    /**
+     * After a restart, all entries since the last checkpoint are in memory together, so they must fit into the heap.
+     */
     public static final long MAX_REPLAY_BYTES = Runtime.getRuntime().maxMemory() / 8;
 
     private static final Logger LOG = LoggerFactory.getLogger(Checkpointer.class);
@@ -27,7 +29,7 @@ public final class Checkpointer {
     private final LocalReplicas replicas;
     private final Duration interval;
     private final long maxBytes;
-    /** The last entry that each replica had applied when the last flush began. */
+    /** The last entry that each replica had applied when the last flush started. */
     private Map<LocalReplica, Input.StoreFlushed> flushed = Map.of();
 
     private long dueAtNanos;
@@ -46,7 +48,7 @@ public final class Checkpointer {
      * Flushes the store periodically, until the actor system terminates.
      *
      * @param interval from the end of one flush to the beginning of the next
-     * @param maxBytes the next flush begins earlier if entries of this size were applied since the last one began
+     * @param maxBytes the next flush starts earlier if entries of this size were applied since the last one started
      */
     public static void start(
             ActorSystem<?> system, Store store, LocalReplicas replicas, Duration interval, long maxBytes) {
@@ -66,7 +68,7 @@ public final class Checkpointer {
         try {
             flush();
         } catch (RuntimeException | Error failure) {
-            // The scheduler does not repeat a task that has thrown something.
+            // The scheduler cancels a periodic task that throws.
             LOG.error("Flushing the store failed; binlogs are kept until it succeeds", failure);
         }
         dueAtBytes = bytes + maxBytes;
@@ -76,7 +78,7 @@ public final class Checkpointer {
     private void flush() {
         var applied = new HashMap<LocalReplica, Input.StoreFlushed>();
         for (var replica : replicas.all()) {
-            // This was applied before the flush begins, so it is on disk when the flush completes.
+            // This was applied before the flush starts, so it is on disk when the flush completes.
             var applyState = replica.store().applyState();
             if (replica.status().isPresent()) {
                 applied.put(

@@ -9,8 +9,8 @@ import org.apache.pekko.actor.typed.Terminated;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Actors without which a node cannot do its work. An actor stops when it throws an exception, and messages to it are
- * then silently dropped. So the node stops too. It then restarts, with all parts new.
+ * Supervises the actors that a node cannot run without. An actor that throws is stopped, and its messages are silently
+ * dropped. If that happens to one of these, the whole node restarts.
  */
 public final class EssentialActors {
     /** Why the actor system has stopped. */
@@ -34,7 +34,7 @@ public final class EssentialActors {
             context.watch(actor);
             return Behaviors.receive(Void.class)
                     .onSignal(Terminated.class, stopped -> {
-                        // If the system is stopping already, this has no effect, and the first reason stays.
+                        // If the system is stopping already, this has no effect, and the original reason is kept.
                         CoordinatedShutdown.get(system).runAll(new Failed(name));
                         return Behaviors.stopped();
                     })

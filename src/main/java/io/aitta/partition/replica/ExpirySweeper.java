@@ -23,8 +23,8 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * There is one sweeper for each node.
  *
  * <p>Clients have priority. Each partition has at most one removal in progress. The pause after it is a multiple of its
- * duration, so busy partitions get fewer removals. Only a few partitions have one at the same time. An expired key already
- * reads as missing, so a late removal only costs disk space.
+ * duration, so busy partitions get fewer removals. Only a few partitions have one at the same time. An expired key
+ * already reads as missing, so a late removal only costs disk space.
  */
 public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command> {
     public sealed interface Command {}
@@ -51,7 +51,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
     private final SweeperSettings settings;
     private final TimerScheduler<Command> timers;
     private final byte[] removal;
-    /** Replicas with expired keys, the one that has waited longest first. */
+    /** Replicas with expired keys, in FIFO order. */
     private final Set<LocalReplica> waiting = new LinkedHashSet<>();
 
     private final Set<LocalReplica> inFlight = new HashSet<>();
@@ -101,7 +101,7 @@ public final class ExpirySweeper extends AbstractBehavior<ExpirySweeper.Command>
                 waiting.add(replica);
             }
         } catch (StoreException failure) {
-            // A replica that was removed during this check has not failed.
+            // The exception is expected if the replica was removed during the check.
             if (replicas.get(replica.id()) == replica) {
                 getContext()
                         .getLog()

@@ -67,7 +67,8 @@ final class InFlightWrites {
     private long begun;
 
     /**
-     * @param responseBytes approximate maximum size of the outcomes in one message; a larger outcome gets its own message
+     * @param responseBytes approximate maximum size of the outcomes in one message; a larger outcome gets its own
+     *     message
      * @param nanos the monotonic clock
      */
     InFlightWrites(int responseBytes, LongSupplier nanos, ReplicaMetrics metrics) {
@@ -76,14 +77,14 @@ final class InFlightWrites {
         this.metrics = metrics;
     }
 
-    /** Takes over a batch of the replica, of which {@code proposal.rest()} has to go back. */
+    /** Starts tracking a proposed batch. The writes in {@code proposal.rest()} must be returned to the replica. */
     void propose(Proposer.Proposal proposal) {
         proposed = new ArrayList<>(proposal.writes().size());
         int next = 0;
         for (var write : proposal.writes()) {
             var outcomes = proposal.outcomes().subList(next, next + write.count());
             next += write.count();
-            // The client of a FAST write must not take a rejection for success.
+            // A rejected FAST write falls back to quorum acknowledgement, so that the client sees the rejection.
             proposed.add(
                     write.fast() && outcomes.stream().anyMatch(InFlightWrites::isRejection) ? write.byQuorum() : write);
         }
@@ -97,7 +98,7 @@ final class InFlightWrites {
         return WireFormat.getTagFieldNumber(outcome[0]) == Outcome.REJECTED_FIELD_NUMBER;
     }
 
-    /** Counts a batch that goes back to the replica as a whole. */
+    /** Records that a whole batch is being returned to the replica. */
     void decline(List<Write> writes) {
         rest = writes;
         begun++;
@@ -114,7 +115,8 @@ final class InFlightWrites {
     }
 
     /**
-     * Records that the proposed writes are in the log at {@code index}. If none were proposed, the entry there has no data.
+     * Records that the proposed writes are in the log at {@code index}. If none were proposed, the entry there has no
+     * data.
      *
      * @return the number of proposed operations
      */
@@ -134,8 +136,8 @@ final class InFlightWrites {
         if (!fast.isEmpty()) {
             tell(fast, new WriteReply.Ordered(index.value()));
         }
-        // The log had entries from an earlier term of this primary here, which were replaced. Another replica may still
-        // have them.
+        // Entries that this primary appended here in an earlier term were overwritten. Another replica may still have
+        // them.
         var cutOff = batches.tailMap(index, true);
         if (!cutOff.isEmpty()) {
             cutOff.values().forEach(batch -> respondUnknown(batch.awaitingCommit(), "another primary took over"));

@@ -12,9 +12,8 @@ import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
 /**
- * The snapshot of another replica's store that this replica fetches when it lags too far behind. There is none, or it
- * is being fetched from one node, or it is complete and waits until {@code RaftNode} installs or discards it. Used only
- * by the log's actor.
+ * Tracks the snapshot that this replica fetches when it lags too far behind. It has three states: idle, fetching from
+ * one node, or complete and waiting for {@code RaftNode} to install or discard it. Used only by the log's actor.
  */
 final class IncomingSnapshot {
     private final ActorContext<ReplicaLog.Command> context;
@@ -33,7 +32,7 @@ final class IncomingSnapshot {
     }
 
     /**
-     * Starts to fetch a snapshot. Does nothing if one from this node is being fetched, if one is complete, or if the
+     * Starts fetching a snapshot. Does nothing if one from this node is being fetched, if one is complete, or if the
      * node has too many fetches or no free space. The primary will offer it again.
      */
     void fetch(NodeId from) {

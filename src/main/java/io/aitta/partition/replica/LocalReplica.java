@@ -89,7 +89,7 @@ public final class LocalReplica {
 
     /** The number of operations that wait to be written to the log. */
     volatile int queuedWrites;
-    /** Their size. */
+    /** The size of the queued operations in bytes. */
     volatile long queuedWriteBytes;
 
     private final StalenessTracker staleness = new StalenessTracker();
@@ -127,7 +127,7 @@ public final class LocalReplica {
         return changes;
     }
 
-    /** Gives the replication protocol an input. It is lost while the binlog is not open. */
+    /** Sends an input to Raft. It is dropped if the binlog is not open. */
     void decide(Input input) {
         log.tell(new ReplicaLog.Decide(input));
     }
@@ -160,8 +160,8 @@ public final class LocalReplica {
     }
 
     /**
-     * Whether this replica gets the entries that its group commits. Otherwise it cannot tell whether there are any. It
-     * does not while it is cut off or waits for a snapshot, or while its binlog is not open or its disk hangs.
+     * Whether this replica is receiving its group's committed entries. False while it is cut off, waiting for a
+     * snapshot, has no open binlog or has a hung disk. In those cases it cannot tell whether it is missing any.
      */
     public boolean getsNewEntries() {
         return isInGroup(status) && !awaitsSnapshot && stalls.stall().isEmpty();

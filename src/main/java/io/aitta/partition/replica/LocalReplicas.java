@@ -62,7 +62,7 @@ public final class LocalReplicas {
         return pacer;
     }
 
-    /** The clock of this node. Keys expire by it. */
+    /** This node's clock, which is used for key expiry. */
     public NodeClock clock() {
         return clock;
     }
@@ -73,8 +73,8 @@ public final class LocalReplicas {
     }
 
     /**
-     * Takes the replicas out of their groups: they send no messages, so they neither vote nor acknowledge entries, they accept no
-     * admin commands, and no further replica starts.
+     * Takes the replicas out of their groups: they send no messages, so they neither vote nor acknowledge entries, they
+     * accept no admin commands, and no further replica starts.
      */
     public void suspend() {
         suspended = true;
@@ -98,14 +98,14 @@ public final class LocalReplicas {
         return stalls.stall().isPresent();
     }
 
-    /** The detector of disks that hang. */
+    /** Detects hung disks. */
     public StallDetector stalls() {
         return stalls;
     }
 
     /**
      * The durations of the last {@value #TRANSFERS_KEPT} primary transfers from this node, in nanoseconds, the newest
-     * last: from the time requests began to wait until they were forwarded to the new primary. Copy it to iterate.
+     * last: from the time requests started to wait until they were forwarded to the new primary. Copy it to iterate.
      */
     public Queue<Long> primaryTransfers() {
         return primaryTransfers;
@@ -121,7 +121,7 @@ public final class LocalReplicas {
         return writesOrdered.sum();
     }
 
-    /** Whether a partition that could normally do without this node now has a majority only with its vote. */
+    /** Whether some partition that normally tolerates the loss of this node currently needs its vote for a majority. */
     public boolean isIndispensable(NodeId self, ClusterHealth health) {
         return replicas.values().stream()
                 .flatMap(replica -> replica.status().stream())
@@ -144,17 +144,17 @@ public final class LocalReplicas {
     }
 
     /**
-     * Partitions whose replica here is being stopped and removed. Until then no new one may start. Maintained by {@link
-     * ReplicaHost}.
+     * Partitions whose replica here is being stopped and removed. A new replica cannot start until that is done.
+     * Maintained by {@link ReplicaHost}.
      */
     Set<PartitionId> leaving() {
         return leaving;
     }
 
     /**
-     * Partitions with data here that an earlier process left, while the node no longer knows whether they were moved away
-     * from here or to here. The data stays until the topology gives the partition to this node again. Maintained by {@link
-     * ReplicaHost}.
+     * Partitions with data left by an earlier process, where the node cannot tell whether they were moving to or from
+     * it. The data is kept until the topology assigns the partition to this node again. Maintained by
+     * {@link ReplicaHost}.
      */
     public Set<PartitionId> unsure() {
         return unsure;

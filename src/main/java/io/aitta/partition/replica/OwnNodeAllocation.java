@@ -32,14 +32,14 @@ final class OwnNodeAllocation extends ShardCoordinator.AbstractShardAllocationSt
         var self = Cluster.get(system).selfMember().address();
         var address = health.addressOf(new NodeId(shardId));
         for (var region : allocations.keySet()) {
-            // A region on this very node has a reference without an address.
+            // The reference to a local region has no address.
             Address of =
                     region.path().address().hasGlobalScope() ? region.path().address() : self;
             if (address.isPresent() && address.get().equals(of.toString())) {
                 return Futures.successful(region);
             }
         }
-        // A failure would write an error to the log with every request for a node that is only away for a while.
+        // Never complete the future. Failing it would log an error for every request to a temporarily unavailable node.
         return Futures.<ActorRef>promise().future();
     }
 

@@ -11,13 +11,14 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Tells which nodes hold which partitions. Newer changes may not be known yet. Changes to this node's own partitions are visible
- * only after they are on its disk. So after a restart, a node knows every replica that it has ever run or removed. Thread-safe.
+ * Maps partitions to the nodes that hold them. The view may be stale. Changes to this node's own partitions are visible
+ * only after they are on its disk. So after a restart, a node knows every replica that it has ever run or removed.
+ * Thread-safe.
  */
 public interface Placements {
     /**
-     * The partitions that have a replica on this node. Empty if the cluster knows this node's id with another data directory.
-     * That directory records votes that this node does not know, so this node must not vote.
+     * The partitions that have a replica on this node. Empty if the cluster knows this node's id with another data
+     * directory. That directory records votes that this node does not know, so this node must not vote.
      *
      * @param node this node's own id
      */
@@ -27,7 +28,8 @@ public interface Placements {
     boolean isHeldBy(NodeId node, PartitionId partition);
 
     /**
-     * Whether this node knows which replicas it holds. Until then, only the partitions of the topology's own table are known.
+     * Whether this node knows which replicas it holds. Until then, only the partitions of the topology's own table are
+     * known.
      */
     boolean isKnown(NodeId node);
 

@@ -31,7 +31,10 @@ public final class PrimaryTransfer {
         return done;
     }
 
-    /** Asks each primary to transfer its role to a healthy voter, if it has one. Repeat this, because a transfer may be declined. */
+    /**
+     * Asks each primary to transfer its role to a healthy voter, if it has one. Repeat this, because a transfer may be
+     * declined.
+     */
     public static void toHealthyNodes(NodeId self, LocalReplicas replicas, ClusterHealth health) {
         for (var replica : primaries(replicas)) {
             successor(self, replica, health)

@@ -12,8 +12,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Evaluates a primary's writes, and ties its {@link Evaluator} to one term. The evaluator reads the primary's own
  * uncommitted entries, so an outcome is valid only if its entry commits; {@link InFlightWrites} holds it until then.
- * That goes for an entry without changes too: its commit proves that this replica was still the primary, as the lease
- * does for a read.
+ * This also applies to an entry without changes: its commit proves that this replica was still the primary, as the
+ * lease does for a read.
  *
  * <p>Used only by {@link ReplicaLog}. Not final, because the simulator breaks its rules to prove that it would notice.
  */
@@ -45,7 +45,10 @@ class Proposer {
         this.batchBytes = batchBytes;
     }
 
-    /** Whether a primary may evaluate. A new one must first apply its whole log, whose effects it could not see. */
+    /**
+     * Whether a primary may evaluate. A new one must first apply its whole log, or it would miss the effects of those
+     * entries.
+     */
     boolean mayEvaluate(Status status) {
         return evaluator != null || local.appliedIndex() == status.lastIndex().value();
     }

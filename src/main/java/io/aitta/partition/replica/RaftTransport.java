@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Exchanges the messages of this node's replicas with other nodes. All messages of a {@link Round} for the same node are sent as
- * one. A message is delivered at most once, which is all that the replication protocol needs. Thread-safe.
+ * Exchanges the messages of this node's replicas with other nodes. All messages of a {@link Round} for the same node
+ * are sent as one. A message is delivered at most once, which is all that the replication protocol needs. Thread-safe.
  */
 public final class RaftTransport {
     private static final Logger LOG = LoggerFactory.getLogger(RaftTransport.class);
@@ -53,7 +53,7 @@ public final class RaftTransport {
         return transport;
     }
 
-    /** @param network sends a message to another node, or loses it; never blocks */
+    /** @param network sends a message to another node, best effort; never blocks */
     RaftTransport(
             NodeId self,
             LocalReplicas replicas,
@@ -66,8 +66,9 @@ public final class RaftTransport {
     }
 
     /**
-     * Sends a message of a local replica to the replica on another node, at the end of the caller's round. While this node's
-     * disk hangs, the message is dropped: it would renew a primary's lease, and keep the others from electing a new one.
+     * Sends a message of a local replica to the replica on another node, at the end of the caller's round. While this
+     * node's disk hangs, the message is dropped: it would renew a primary's lease, and keep the others from electing a
+     * new one.
      */
     synchronized void post(PartitionId partition, NodeId to, PeerMessage message) {
         if (replicas.isStalled() || replicas.isSuspended()) {
@@ -100,7 +101,7 @@ public final class RaftTransport {
         network.accept(to, new MessageBatch(self, to, millis, replicas.disks().of(self), List.copyOf(envelopes)));
     }
 
-    /** Gives the messages of another node to the replicas of this one. */
+    /** Delivers a batch from another node to the local replicas. */
     void receive(MessageBatch batch) {
         if (!batch.to().equals(self)) {
             LOG.warn("Messages from {} for {} arrived at {}", batch.from(), batch.to(), self);
@@ -118,7 +119,7 @@ public final class RaftTransport {
         });
     }
 
-    /** Tells all nodes the free space on this node's disks, and its time. Call this at least once a second. */
+    /** Broadcasts this node's disk space level and clock. Call this at least once a second. */
     public synchronized void report(DiskSpace space) {
         replicas.disks().heard(self, space);
         nodes.get().stream().filter(node -> !node.equals(self)).forEach(node -> sendBatch(node, List.of()));

@@ -18,23 +18,22 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * The reads that wait for a replica. Their number is limited. A read is served as soon as {@link LocalReplica} allows
- * it. Until then it waits, until it can be forwarded to the primary or its deadline passes. Used only by the
- * {@link Replica} actor.
+ * A bounded queue of reads waiting for a replica. A read waits until {@link LocalReplica} can serve it, it can be
+ * forwarded to the primary, or its deadline passes. Used only by the {@link Replica} actor.
  */
 final class ReadQueue {
     /**
-     * How long a session read waits for entries that are already in this replica's log. Asking the primary takes about as long
-     * and costs more.
+     * How long a session read waits for entries that are already in this replica's log. Asking the primary takes about
+     * as long and costs more.
      */
     static final Duration SESSION_TIMEOUT = Duration.ofMillis(10);
 
     private final LocalReplica local;
     private final ReplicaContext context;
     private final ReplicaLimits limits;
-    /** Reads that wait for the lease, or for a primary to which they can be forwarded, in the order of their arrival. */
+    /** Reads that wait for the lease, or for a primary to which they can be forwarded, in arrival order. */
     private final ArrayDeque<Replica.Read> forPrimary = new ArrayDeque<>();
-    /** Session reads that wait for this replica to apply more of the log. */
+    /** Session reads waiting for this replica to apply more of the log. */
     private final PriorityQueue<Replica.Read> sessions =
             new PriorityQueue<>(Comparator.comparingLong(ReadQueue::sessionIndex));
 
@@ -112,7 +111,7 @@ final class ReadQueue {
         sessions.clear();
     }
 
-    /** Removes all reads that wait for a primary. */
+    /** Removes all reads waiting for a primary. */
     void drainForPrimary(Consumer<Replica.Read> to) {
         while (!forPrimary.isEmpty()) {
             to.accept(forPrimary.removeFirst());

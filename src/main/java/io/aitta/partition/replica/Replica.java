@@ -46,7 +46,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * busy into one batch, serves reads that the calling thread could not serve, and forwards requests to another primary.
  * Its child {@link ReplicaLog} has the binlog and the protocol, so requests here need not wait for journal writes.
  *
- * <p>Everything that waits is limited in number and has a deadline. Requests that were not handed to the binlog are
+ * <p>All queues are bounded, and every queued request has a deadline. Requests that were not handed to the binlog are
  * rejected, never lost.
  *
  * <p>Its lifecycle ({@link ReplicaState}):
@@ -67,7 +67,10 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 public final class Replica extends AbstractBehavior<Replica.Command> {
     public sealed interface Command {}
 
-    /** A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link MessageTypes} converts them. */
+    /**
+     * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link MessageTypes} converts
+     * them.
+     */
     sealed interface Request extends Command, CborMessage {
         /** When it arrived at the first node, not counting its time in the network. */
         long sinceNanos();
@@ -95,11 +98,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Operations of one call, or some consecutive ones of them. They stay together from the router to the response,
-     * which makes small operations cheap. If parts of them get different results, the write is split.
+     * A consecutive run of operations from one call. They stay together from the router to the response, which makes
+     * small operations cheap. If parts of them get different results, the write is split.
      *
      * @param group number of the call at the node that sent it
-     * @param first position in the call of the first of the operations
+     * @param first position of the first operation within the call
      * @param fast whether {@link WriteReply.Ordered} is the only response, sent as soon as the operations are in the
      *     log
      */
@@ -145,7 +148,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
             return new Write(group, first, false, sinceNanos, deadlineNanos, replyTo, hops, operations);
         }
 
-        /** The operations from {@code from} on and before {@code to}, counted within this write. */
+        /** The operations in {@code [from, to)}, relative to this write. */
         Write part(int from, int to) {
             return from == 0 && to == count()
                     ? this
@@ -214,7 +217,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         /** Sent by the log when its status has changed, or when it has made progress while requests wait. */
         LOG_PROGRESSED,
 
-        /** Some time has passed while requests wait. */
+        /** Sent periodically while requests are waiting. */
         TICK,
         /** The next batch may be sent to the log. */
         NEXT_BATCH,
@@ -235,7 +238,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /**
      * The outcomes of the writes that one node has in one log entry. Large outcomes are sent in several messages.
      *
-     * @param stages how long each stage of the entry took, for slow writes; else null
+     * @param stages how long each stage of the entry took, for slow writes; otherwise null
      */
     public record Written(long index, List<Outcomes> outcomes, WriteStages stages) implements Response {
         /** Without stages. */
@@ -266,7 +269,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** The values of a read have this size, which exceeds its {@code maxBytes}. */
     public record ReadTooLarge(long correlation, long bytes) implements Response {}
 
-    /** The same response for all these operations, which get no further one. A read can only be rejected. */
+    /** The final response for all operations in these ranges. For a read, it is always a rejection. */
     public record Settled(WriteReply response, List<Range> ranges) implements Response {}
 
     /** Consecutive operations of a call. */
@@ -275,14 +278,11 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private static final Duration TICK = Duration.ofMillis(20);
     private static final Duration RESTART_MIN = Duration.ofSeconds(1);
     private static final Duration RESTART_MAX = Duration.ofSeconds(10);
-    /**
-     * After this number of hops, requests pause before they are forwarded, because the nodes disagree about the
-     * primary.
-     */
+    /** After this many hops, requests pause before they are forwarded, because the nodes disagree about the primary. */
     private static final int HOPS_WITHOUT_PAUSE = 3;
     /** The maximum number of hops. At least a quarter of a second passes before a request is rejected. */
     static final int MAX_HOPS = 16;
-    /** How long a retired replica forwards requests from nodes that do not know it yet. */
+    /** How long a retired replica keeps forwarding requests from nodes with a stale topology. */
     private static final Duration LINGER = Duration.ofMillis(200);
 
     /** Creates the actor of the binlog. */
@@ -305,7 +305,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     /** The number of batches that were sent to this log. */
     private long proposed;
 
-    /** The turn of the next batch, once it waits for one. It is not postponed, or busy partitions could starve this one. */
+    /**
+     * When the pacer lets the next batch go, if one is waiting. Never postponed, or busy partitions could starve this
+     * one.
+     */
     private OptionalLong pacedUntilNanos = OptionalLong.empty();
 
     /** Whether the log was asked to renew the lease. */
@@ -352,7 +355,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         startLog();
         replicaContext.replicas().add(local);
         if (replicaContext.replicas().leaving().contains(id)) {
-            // ReplicaHost may have begun the removal before it could see this replica, and would not stop it.
+            // ReplicaHost may have started the removal before this replica was registered, in which case it will not
+            // stop it.
             context.getSelf().tell(Signal.RETIRE);
         }
     }
@@ -424,7 +428,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private void propose() {
         long now = local.nowNanos();
         var throttle = local.throttle;
-        // Changes of the topology are small, and may be what relieves the store.
+        // Topology changes are not paced: they are small, and may reduce the load on the store.
         if (pacedUntilNanos.isEmpty() && !id.equals(PartitionId.META)) {
             pacedUntilNanos =
                     OptionalLong.of(now + replicaContext.replicas().pacer().delayNanos(now));
@@ -500,7 +504,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         if (stall.isPresent()) {
             rejectAll(ErrorReason.DISK_STALLED, stall.get().reason());
         } else if (status == null) {
-            // The topology may still name this node as primary. For _meta, it can only change if writes continue.
+            // The topology may still name this node as primary. For _meta, correcting that takes a write, so writes
+            // must still be forwarded.
             (state instanceof Running ? primaryByTopology() : successor()).ifPresent(node -> forward(node, ticked));
         } else if (!(writes.isEmpty() && reads.isEmpty())) {
             handleWaiting(status, ticked);
@@ -531,7 +536,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
                 }
             }
         } else if (!isPrimary) {
-            // A primary whose node votes but takes no requests is about to transfer its role.
+            // Do not forward to a primary whose node votes but cannot take requests. It is about to transfer its role.
             primaryElsewhere(status)
                     .filter(replicaContext::reaches)
                     .or(() -> primaryByTopology(status))
@@ -540,8 +545,9 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Whether the next batch may be proposed. While a batch is not committed, later writes are collected, unless they fill a
-     * batch. The cost of a batch hardly depends on its size, so under load fewer and larger batches have a higher throughput.
+     * Whether the next batch may be proposed. While a batch is not committed, later writes are collected, unless they
+     * fill a batch. The cost of a batch hardly depends on its size, so under load fewer and larger batches have a
+     * higher throughput.
      */
     private boolean mayProposeNext(Status status) {
         long uncommitted = status.lastIndex().value() - status.commitIndex().value();
@@ -553,7 +559,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the primary.
+     * The primary according to the topology, if this replica is not in its group yet. It then gets no messages from the
+     * primary.
      */
     private Optional<NodeId> primaryByTopology(Status status) {
         return status.membership().contains(replicaContext.self()) ? Optional.empty() : primaryByTopology();
@@ -630,13 +637,13 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    /** Sends all requests that wait for a primary to that node. */
+    /** Sends all requests waiting for a primary to that node. */
     private void forward(NodeId primary, boolean ticked) {
         if (!ticked && (writes.hopsOfFirst() >= HOPS_WITHOUT_PAUSE || reads.hopsOfFirst() >= HOPS_WITHOUT_PAUSE)) {
             return;
         }
         var entity = replicaContext.refs().of(id, primary);
-        // Writes that were sent to the log may come back, and must then stay ahead of the others.
+        // Writes handed to the log may be returned, and queued writes must not overtake them.
         if (proposing == null) {
             writes.drain(write -> forward(write, entity));
         }
@@ -734,9 +741,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    /**
-     * Takes back the proposed writes that the log has not begun. It has responded to the others, or they are in flight.
-     */
+    /** Requeues the proposed writes that the log did not process. The others have been answered or are in flight. */
     private void takeBackProposal() {
         if (proposing != null) {
             writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());
@@ -756,7 +761,10 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         return this;
     }
 
-    /** Retires the replica. The shard is told late, because from then on it holds requests back. */
+    /**
+     * Retires the replica. Passivation is deferred until it is idle, because the shard buffers all requests from then
+     * on.
+     */
     private Behavior<Command> onRetire() {
         return state instanceof Lingering ? this : stopFor(StopCause.RETIRE);
     }
@@ -788,8 +796,8 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     }
 
     /**
-     * Stops the log when all is done. A replica that retires is rarely primary, so its writes come back and can be
-     * forwarded.
+     * Stops the log. A retiring replica first waits for its outstanding batch: it is rarely primary, so the writes are
+     * usually returned and can be forwarded.
      */
     private Behavior<Command> stopLogIfDone() {
         if (state instanceof Stopping && !(state.isRetired() && proposing != null)) {
@@ -810,7 +818,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     private Behavior<Command> onLogStopped(Stopping stopping) {
         // The replica may have become primary after it had been told to stop.
         var resigned = withdraw();
-        // This node may still be reachable for seconds, so the others would not miss their primary.
+        // This node may stay reachable for several seconds, so the peers would not notice that their primary is gone.
         resigned.ifPresent(this::announceResignation);
         timers.cancelAll();
         handleWaiting();

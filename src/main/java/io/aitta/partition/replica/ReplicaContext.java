@@ -36,10 +36,10 @@ public record ReplicaContext(
         BiConsumer<PartitionId, Term> onPrimary,
         Jitter jitter,
         ReplicaMetrics metrics) {
-    /** The dispatcher for replicas and for everything else that a write passes. */
+    /** The dispatcher for replicas and for the rest of the write path. */
     public static final String DISPATCHER = "aitta.replica-dispatcher";
 
-    /** The dispatcher for work that reads or writes much of the store. */
+    /** The dispatcher for bulk reads and writes of the store. */
     public static final String BULK_DISPATCHER = "aitta.bulk-dispatcher";
 
     /** Whether this is another node, and can be reached. */
@@ -48,11 +48,11 @@ public record ReplicaContext(
     }
 
     /**
-     * Maximum values.
+     * Per-replica limits.
      *
-     * @param queuedWrites operations that wait for a replica
+     * @param queuedWrites operations waiting for a replica
      * @param queuedWriteBytes bytes of these operations
-     * @param queuedReads reads that wait for the lease or a primary
+     * @param queuedReads reads waiting for the lease or a primary
      * @param batchOperations operations in one log entry
      * @param batchBytes bytes of operations in one log entry; a larger operation gets its own entry
      * @param responseBytes bytes of values or outcomes in one response; a larger one gets its own response

@@ -18,8 +18,8 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.cluster.typed.Cluster;
 
 /**
- * Replicas as entities of Cluster Sharding. There is one shard for each node, named by the node's id and allocated to that
- * node alone ({@link OwnNodeAllocation}); an entity is named {@code NODE|PARTITION}. Thread-safe.
+ * Replicas as entities of Cluster Sharding. There is one shard for each node, named by the node's id and allocated to
+ * that node alone ({@link OwnNodeAllocation}); an entity is named {@code NODE|PARTITION}. Thread-safe.
  */
 public final class ReplicaEntities implements ReplicaRefs {
     private static final EntityTypeKey<Replica.Command> TYPE = EntityTypeKey.create(Replica.Command.class, "replica");
@@ -40,8 +40,8 @@ public final class ReplicaEntities implements ReplicaRefs {
     }
 
     /**
-     * A node's shard is always on that node, so messages go directly to its region. The shard coordinator is not asked, because
-     * its node may be lost. This node's region buffers messages for nodes that have not started.
+     * A node's shard is always on that node, so messages go directly to its region. The shard coordinator is not asked,
+     * because its node may be lost. This node's region buffers messages for nodes that have not started.
      */
     @Override
     public Ref of(PartitionId partition, NodeId node) {
@@ -59,7 +59,7 @@ public final class ReplicaEntities implements ReplicaRefs {
         return ActorRefResolver.get(system).resolveActorRef(address + REGION);
     }
 
-    /** Begins to host this node's replicas. Must be called once. */
+    /** Starts hosting this node's replicas. Must be called once. */
     void start(ReplicaContext replicaContext) {
         var sharding = ClusterSharding.get(system);
         region.complete(sharding.init(Entity.of(TYPE, entity -> {
@@ -72,8 +72,8 @@ public final class ReplicaEntities implements ReplicaRefs {
                     var partition = PartitionId.parse(entity.getEntityId().substring(separator + 1));
                     Consumer<ActorRef<Replica.Command>> passivate =
                             self -> entity.getShard().tell(new ClusterSharding.Passivate<>(self));
-                    // The request may have arrived before the topology, after the replica was removed, or at a node
-                    // that has only the same name.
+                    // The request may have arrived before the topology, after the replica was removed, or at a
+                    // different node with the same id.
                     return AbsentReplica.mayBegin(partition, replicaContext)
                             ? Replica.create(partition, replicaContext, passivate)
                             : AbsentReplica.create(partition, replicaContext, passivate);

@@ -20,17 +20,17 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Starts and stops the replicas of this node as the topology demands. If a table was dropped or a replica was moved away, the
- * replica is stopped and its data is removed from the store and the binlog.
+ * Starts and stops the replicas of this node as the topology demands. If a table was dropped or a replica was moved
+ * away, the replica is stopped and its data is removed from the store and the binlog.
  *
- * <p>A removal that has begun is always completed. The store records it before the first row is removed, so that it continues
- * after a crash. If the replica is assigned to this node again during the removal, it starts without data afterwards. If it is
- * assigned again before the removal has begun, it continues with its data. This is safe, because it has kept its votes and its
- * log.
+ * <p>A removal that has started is always completed. The store records it before the first row is removed, so that it
+ * continues after a crash. If the replica is assigned to this node again during the removal, it starts without data
+ * afterwards. If it is assigned again before the removal has started, it continues with its data. This is safe, because
+ * it has kept its votes and its log.
  *
- * <p>The topology on this node's disk ({@link Placements}) tells what to remove, because it knows every replica that this node
- * has ever started. If that file was lost, data of earlier processes is kept until the topology has assigned the partition to
- * this node again.
+ * <p>The topology on this node's disk ({@link Placements}) determines what to remove, because it knows every replica
+ * that this node has ever started. If that file was lost, data of earlier processes is kept until the topology has
+ * assigned the partition to this node again.
  */
 public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private static final Duration RETRY = Duration.ofSeconds(1);
@@ -52,8 +52,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private final TimerScheduler<Command> timers;
     private final Executor blocking;
     /**
-     * Partitions with data of an earlier process of this node, or with replicas that this process has started. The data of a
-     * failed replica must be removed too when the partition moves away.
+     * Partitions with data of an earlier process of this node, or with replicas that this process has started. The data
+     * of a failed replica must be removed too when the partition moves away.
      */
     private final Set<PartitionId> leftBehind = new HashSet<>();
 
@@ -64,7 +64,10 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
                 context -> Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, entities)));
     }
 
-    /** Whether the store has data, but the journal has no binlog of this node. Replicas that are being removed need none. */
+    /**
+     * Whether the store has data, but the journal has no binlog of this node. Replicas that are being removed need
+     * none.
+     */
     public static boolean lacksAllBinlogs(NodeId self, Store store, Binlogs binlogs) {
         return binlogs.persistenceIds().stream().noneMatch(id -> id.startsWith(ReplicaLog.persistenceIdPrefix(self)))
                 && store.partitions().stream()

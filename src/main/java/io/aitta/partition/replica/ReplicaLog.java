@@ -59,7 +59,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     /** An input that only {@link RaftNode} handles. */
     record Decide(Input input) implements Command {}
 
-    /** A batch of the parent, which gets {@link Replica.Appended} or {@link Replica.Returned}. */
+    /** A batch from the parent. The response is {@link Replica.Appended} or {@link Replica.Returned}. */
     record Propose(List<Replica.Write> writes) implements Command {}
 
     /** Asks for a report on the group; empty unless this is its primary. */
@@ -107,8 +107,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private RaftNode raft;
 
     /**
-     * Tells {@link RaftNode} whether the replica bootstraps its group or joins it. It gets no other input before. Null
-     * when it has this one, which is recognized by its identity.
+     * The input that tells {@link RaftNode} whether to bootstrap or join its group. All other commands are stashed
+     * until this instance arrives. Null afterwards.
      */
     private Decide bootstrapOrJoin;
 
@@ -167,8 +167,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /**
-     * Turns off the publishing of events, for which Pekko's Java API has no switch. Nobody subscribes to them, and each would wake
-     * a thread of another dispatcher.
+     * Disables event publishing, which Pekko's Java API has no option for. There are no subscribers, and each event
+     * would wake a thread of another dispatcher.
      */
     @Override
     public Behavior<Command> apply(TypedActorContext<Command> actor) {
@@ -195,7 +195,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         return (state, event) -> raft == null ? recovering(() -> state.evolve(event)) : state.evolve(event);
     }
 
-    /** Runs a step of the recovery. If an invariant is broken there, the data on disk contradicts itself. */
+    /** Runs a recovery step. An invariant violation here means that the data on disk is inconsistent. */
     private <T> T recovering(Supplier<T> step) {
         try {
             return step.get();
@@ -262,12 +262,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     private Input inputOf(Command command) {
         if (command instanceof Decide decide) {
-            // Only the timer sends this very object.
+            // Only the timer sends this instance.
             timerAt = decide == WAKE_UP ? Long.MAX_VALUE : timerAt;
             return decide.input();
         }
         if (command instanceof Reachability change) {
-            // The view of health is at least as new as the message, which may have been overtaken by a later change.
+            // Read the current health, because it may have changed again since the message was sent.
             return replicaContext.health().isConnected(change.node())
                     ? new Input.PeerReachable(change.node())
                     : new Input.PeerUnreachable(change.node());
@@ -395,7 +395,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         : Optional.of(new Effect.Declined(Effect.Reason.WINDOW_FULL, "the log is not applied yet")));
         if (declined.isPresent()) {
             inFlight.decline(writes);
-            // The parent must see the status that led to this.
+            // Publish first, so that the parent sees the status that caused the batch to be declined.
             publish();
             parent.tell(new Replica.Returned(
                     writes, declined.get().reason(), declined.get().message()));
@@ -503,7 +503,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /**
-     * Applies an entry. Every term begins with an entry without data, so the store's apply state always has the
+     * Applies an entry. Every term starts with an entry without data, so the store's apply state always has the
      * membership.
      */
     private void applyToStore(Entry entry, BinlogState state) {
@@ -529,9 +529,10 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /**
-     * Publishes a new primary immediately, so that waiting requests are forwarded before its first entry is on disk here. If
-     * this replica is the new primary, its parent must know first, because it has to tell the others if the binlog fails now.
-     * A candidate publishes that it has no primary before it requests votes: a peer that is about to discard its votes relies on it.
+     * Publishes a new primary immediately, so that waiting requests are forwarded before its first entry is on disk
+     * here. If this replica is the new primary, its parent must know first, because it has to tell the others if the
+     * binlog fails now. A candidate publishes that it has no primary before it requests votes: a peer that is about to
+     * discard its votes relies on it.
      */
     private void publishNewPrimary() {
         var published = local.status().orElse(null);
@@ -584,8 +585,8 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     }
 
     /**
-     * Sets the single timer, if {@link RaftNode} waits for a time. A timer that fires early costs less than many
-     * changes.
+     * Schedules the wake-up that {@link RaftNode} needs. The timer is only ever moved earlier, because a spurious
+     * wake-up is cheaper than frequent rescheduling.
      */
     private void scheduleWakeUp() {
         long at = raft.wakeAtNanos();
@@ -629,7 +630,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             return Effect().none();
         }
         var ready = raft.decide(inputOf(adminCommand), local.nowNanos());
-        // The declined request is the command, not a batch of writes.
+        // Here a Declined effect refers to the admin command, not to a write batch, so handle it separately.
         var declined = ready.effects().stream()
                 .filter(Effect.Declined.class::isInstance)
                 .map(Effect.Declined.class::cast)

@@ -19,7 +19,10 @@ public record ReplicaSettings(
     private static final Duration MINUTE = Duration.ofMinutes(1);
     private static final int MIB = 1 << 20;
 
-    /** @throws io.aitta.node.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
+    /**
+     * @throws io.aitta.node.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     *     values
+     */
     public static ReplicaSettings read(Settings settings) {
         var replication = settings.section("aitta.replication");
         var store = settings.section("aitta.store");

@@ -21,10 +21,10 @@ sealed interface ReplicaState {
         return false;
     }
 
-    /** The log runs, or replays the binlog for the first time. */
+    /** The log is running, or replaying the binlog for the first time. */
     record Running() implements ReplicaState {}
 
-    /** The log has failed, and the timer for its restart runs. */
+    /** The log has failed, and a restart is scheduled. */
     record LogFailed(Optional<Status> resigned) implements ReplicaState {}
 
     /** The log was started again after a failure, but has not published a status yet. */

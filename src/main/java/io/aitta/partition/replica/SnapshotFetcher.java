@@ -29,7 +29,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * {@code endFetch}.
  */
 final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
-    /** The timeout for a chunk. It is longer than the source may delay a chunk because of its bandwidth. */
+    /** The timeout for a chunk. It exceeds the longest delay that the source's bandwidth limit can cause. */
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
     /** The number of timed-out requests for a chunk after which the fetch is aborted. */
     private static final int MAX_TRIES = 5;
@@ -83,7 +83,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
             try {
                 return new SnapshotFetcher(context, timers, source, local, calls, limits, log);
             } catch (RuntimeException notBegun) {
-                // Nobody watches this actor yet, so it must release the limit itself.
+                // The actor failed to start and is not being watched yet, so release the permit here.
                 limits.endFetch();
                 throw notBegun;
             }
@@ -142,7 +142,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         if (tries > 1) {
             return abort("it cannot be reached");
         }
-        // Often a connection is back quickly, and otherwise all that was fetched would be lost.
+        // Wait and retry once: connections often recover quickly, and aborting would discard everything fetched so far.
         timers.startSingleTimer(Next.INSTANCE, TIMEOUT);
         return this;
     }

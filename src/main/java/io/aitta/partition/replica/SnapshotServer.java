@@ -25,8 +25,9 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 /**
  * Sends snapshots of this node's replicas to other nodes. The receiver requests one chunk at a time, which provides
  * back-pressure, and {@link SnapshotLimits} limits the bandwidth. A snapshot is closed when no more chunks are
- * requested for a while. The rows of the store are followed by the retained entries up to the snapshot, so that
- * watches and incremental backups can continue on the receiver. Runs on the dispatcher for bulk work, because it reads the store.
+ * requested for a while. The rows of the store are followed by the retained entries up to the snapshot, so that watches
+ * and incremental backups can continue on the receiver. Runs on the dispatcher for bulk work, because it reads the
+ * store.
  */
 public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Command> {
     /** The actor's name under the user guardian; part of the protocol between nodes. */
@@ -39,7 +40,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
 
     /**
      * @param transfer id of the snapshot transfer, which the receiver has chosen
-     * @param afterRow last row of the last {@link Chunk}; null: start the transfer
+     * @param afterRow last row of the last {@link Chunk}; null to start the transfer
      */
     record Pull(PartitionId partition, long transfer, byte[] afterRow, ActorRef<Reply> replyTo)
             implements Command, CborMessage {}
@@ -62,7 +63,9 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     /** @param totalBytes approximate size of the snapshot */
     record Chunk(ApplyStateRecord applyState, ReplicaStore.Chunk rows, long totalBytes) implements Reply {}
 
-    /** @param event an encoded {@link BinlogEvent.HistoryFetched}, which has a checksum; empty: no more entries follow */
+    /**
+     * @param event an encoded {@link BinlogEvent.HistoryFetched}, which has a checksum; empty if no more entries follow
+     */
     record HistoryChunk(byte[] event) implements Reply {}
 
     /** No snapshot can be sent now. The receiver should try again later, perhaps with another node. */
@@ -72,7 +75,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         final ReplicaStore.View snapshot;
         final LocalReplica replica;
         final long totalBytes;
-        /** Where the receiver waits for the next chunk. */
+        /** The reply address for the next chunk. */
         ActorRef<Reply> receiver;
 
         Open(LocalReplica replica) {
@@ -192,7 +195,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
             return this;
         }
         if (read.failure() != null) {
-            // The group may need the new replica urgently, so the transfer does not fail.
+            // Continue without the history, because the group may need the new replica urgently.
             getContext()
                     .getLog()
                     .warn("A snapshot of {} is sent without its history", transfer.replica.id(), read.failure());

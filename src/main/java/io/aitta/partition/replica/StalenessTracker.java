@@ -16,7 +16,7 @@ final class StalenessTracker {
         }
     }
 
-    /** Evidence of freshness, the oldest and the newest; null if there is none. */
+    /** The evidence that the replica has reached, will reach next, and received last. Each may be null. */
     private Evidence reached;
 
     private Evidence awaited;

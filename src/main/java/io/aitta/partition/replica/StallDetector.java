@@ -23,7 +23,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
  * <p>Thread-safe.
  */
 public final class StallDetector {
-    /** Other nodes learn of a stall at once, so they have new primaries about 3 s after its beginning. */
+    /** Other nodes learn of a stall at once, so they have new primaries about 3 s after it starts. */
     public static final Duration LIMIT = Duration.ofMillis(2_500);
 
     private static final int CHECKS_PER_LIMIT = 20;
@@ -36,7 +36,7 @@ public final class StallDetector {
     public record Stall(String reason, boolean blocksThreads) {}
 
     private final LongSupplier nanos;
-    /** The threads of replicas that are in a call to the store, with the time at which the call began. */
+    /** The replica threads that are currently in a store call, with the start time of the call. */
     private final Map<Thread, Long> inStore = new ConcurrentHashMap<>();
 
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
@@ -47,9 +47,9 @@ public final class StallDetector {
     }
 
     /**
-     * Begins to check the disks, until the actor system terminates.
+     * Starts checking the disks, until the actor system terminates.
      *
-     * @param journalBusyNanos for how long the journal has worked on its current group of writes; must not block
+     * @param journalBusyNanos how long the journal has worked on its current group of writes; must not block
      * @param limit a task that takes longer than this is a stall
      */
     public void start(NodeId self, ActorSystem<?> system, LongSupplier journalBusyNanos, Duration limit) {
@@ -71,7 +71,7 @@ public final class StallDetector {
         return stall.map(present -> new Fault(Fault.Kind.DISK_HUNG, present.reason()));
     }
 
-    /** @param listener called when a stall has begun or ended; must not block */
+    /** @param listener called when a stall has started or ended; must not block */
     public void onChange(Runnable listener) {
         listeners.add(listener);
     }

@@ -11,7 +11,10 @@ import java.time.Duration;
  * @param pause minimum pause between two such writes to one partition
  */
 public record SweeperSettings(Duration interval, int batchSize, Duration pause) {
-    /** @throws io.aitta.node.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
+    /**
+     * @throws io.aitta.node.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     *     values
+     */
     public static SweeperSettings read(Settings settings) {
         var expiry = settings.section("aitta.expiry");
         return new SweeperSettings(

@@ -17,7 +17,7 @@ public final class WritePacer {
 
     private static final Logger LOG = LoggerFactory.getLogger(WritePacer.class);
 
-    /** The rates of all primaries together when the backlog begins and when it is largest, in bytes per second. */
+    /** The combined rate of all primaries at the smallest and at the largest backlog, in bytes per second. */
     private static final double FASTEST = 256 << 20;
 
     private static final double SLOWEST = 4 << 20;
@@ -49,7 +49,7 @@ public final class WritePacer {
         this.backlog = backlog;
     }
 
-    /** How long the next batch has to wait; 0 or less: not at all. */
+    /** How long the next batch must wait. Zero or negative means no delay. */
     long delayNanos(long nowNanos) {
         if (backlog == 0) {
             return 0;

@@ -11,8 +11,8 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
- * Writes that wait for a replica, in the order of their arrival. Limited by the number and the bytes of operations: if a write fits
- * only in part, its first operations are accepted. Used by one actor.
+ * A FIFO queue of writes waiting for a replica, bounded by operation count and by bytes. If a write only partly fits,
+ * its leading operations are accepted. Used by one actor.
  */
 final class WriteQueue {
 
@@ -40,12 +40,12 @@ final class WriteQueue {
         return count >= limits.batchOperations() || bytes >= limits.batchBytes();
     }
 
-    /** The number of operations that wait. */
+    /** The number of queued operations. */
     int count() {
         return count;
     }
 
-    /** The bytes of the operations that wait. */
+    /** The size of the queued operations in bytes. */
     long bytes() {
         return bytes;
     }
@@ -53,7 +53,7 @@ final class WriteQueue {
     /**
      * @param shareBytes a further limit for the queue's size. It applies only above {@link SizeLimits#MESSAGE}, so that
      *     stuck partitions cannot block the others
-     * @return the number of operations, from the first on, that fit
+     * @return the number of leading operations that fit
      */
     int offer(Write write, LongSupplier shareBytes) {
         long share = bytes + write.bytes() <= SizeLimits.MESSAGE ? 0 : shareBytes.getAsLong();
@@ -84,8 +84,8 @@ final class WriteQueue {
     }
 
     /**
-     * Removes the operations to evaluate for one log entry: about {@code batchBytes}, but at least one operation if any is within its
-     * deadline.
+     * Removes the operations to evaluate for one log entry: about {@code batchBytes}, but at least one operation if any
+     * is within its deadline.
      *
      * @param mostOperations at least 1
      * @param late receives the writes whose deadline has passed, which are removed too
@@ -133,7 +133,7 @@ final class WriteQueue {
         });
     }
 
-    /** Removes operations of a kind. The others stay in their order. */
+    /** Removes the matching operations, preserving the order of the rest. */
     void takeOut(Predicate<byte[]> kind, Consumer<Write> to) {
         var waiting = new ArrayList<>(writes);
         drain(write -> {});

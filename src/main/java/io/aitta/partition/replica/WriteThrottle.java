@@ -39,7 +39,7 @@ final class WriteThrottle {
 
     private long nextBatchAtNanos;
 
-    /** Begins or extends the throttling. Does nothing unless this replica is primary and the node is its learner. */
+    /** Starts or extends the throttling. Does nothing unless this replica is primary and the node is its learner. */
     synchronized void wanted(NodeId node, Status status, long nowNanos) {
         if (status.role() != Status.Role.PRIMARY || !status.membership().isLearner(node)) {
             return;
@@ -100,7 +100,7 @@ final class WriteThrottle {
         if (learner.isEmpty()) {
             return fitting;
         }
-        // Whatever the pressure, the operations that wait now are processed within twenty of the longest gaps.
+        // Even at full pressure, keep batches large enough to drain the current queue in about a second.
         int least = 1 + waiting * (int) MAX_GAP.toMillis() / 1_000;
         return Math.min(fitting, Math.max(least, (int) (fitting * (1 - pressure))));
     }

@@ -12,11 +12,11 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * Knows which nodes, including this one, have little free disk space, and decides whether a partition may grow. Thread-safe.
+ * Tracks which nodes, including this one, are low on disk space, and decides whether a partition may grow. Thread-safe.
  *
- * <p>If a node has little space, partitions with a voter on it do not grow, so that the node can still process deletes. A
- * node whose disk is full counts as lost: the other replicas continue without it if they are a majority. Learners do not count,
- * because no write waits for them.
+ * <p>If a node has little space, partitions with a voter on it do not grow, so that the node can still process deletes.
+ * A node whose disk is full counts as lost: the other replicas continue without it if they are a majority. Learners do
+ * not count, because no write waits for them.
  *
  * <p>Each node reports its space once a second. A report expires after 5 s.
  */
@@ -26,7 +26,7 @@ public final class DiskSpaceTracker {
     private record Told(DiskSpace space, long atNanos) {}
 
     private final LongSupplier nanos;
-    /** The nodes with too little disk space. The map is replaced, never changed, so a write only reads one field. */
+    /** The nodes that are low on disk space. Copy-on-write, so that the write path only reads one field. */
     private volatile Map<NodeId, Told> little = Map.of();
 
     /** @param nanos the monotonic time, like {@link System#nanoTime()} */
@@ -61,7 +61,7 @@ public final class DiskSpaceTracker {
                 : report.space();
     }
 
-    /** The reason why writes must not add data to a partition with these replicas; empty if they may. */
+    /** Why writes must not add data to a partition with these replicas; empty if they may. */
     public Optional<String> growthRejection(Membership group) {
         if (little.isEmpty()) {
             return Optional.empty();

@@ -10,7 +10,7 @@ import java.util.List;
 /**
  * A message between nodes; see {@link PeerCodec}.
  *
- * @param sentMillis the sender's own wall clock, in milliseconds since 1970
+ * @param sentMillis the sender's own wall clock, in Unix milliseconds
  * @param space the free space on the sender's disks
  */
 public record MessageBatch(NodeId from, NodeId to, long sentMillis, DiskSpace space, List<Envelope> envelopes) {

@@ -14,14 +14,15 @@ import java.util.function.LongSupplier;
 /**
  * The time that decides when keys expire on this node. Also detects whether the machine was suspended. Thread-safe.
  *
- * <p>The time is that of the wall clock while it is within {@link #MAX_ERROR_MILLIS} of the clocks of most nodes. Otherwise
- * the wall clock is considered wrong, and the nearest time within this limit is used. Every message between nodes has the
- * sender's time. Between messages, the monotonic clock advances it. Two nodes cannot tell which clock is wrong, so each uses
- * its own.
+ * <p>The time is that of the wall clock while it is within {@link #MAX_ERROR_MILLIS} of the clocks of most nodes.
+ * Otherwise the wall clock is considered wrong, and the nearest time within this limit is used. Every message between
+ * nodes has the sender's time. Between messages, the monotonic clock advances it. Two nodes cannot tell which clock is
+ * wrong, so each uses its own.
  *
- * <p>If the wall clock jumps ahead of the monotonic clock, either it was set, or the machine was suspended and the monotonic
- * clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until two of them are known,
- * the time from before the jump counts as one more clock. So the jump is only believed when another node confirms it.
+ * <p>If the wall clock jumps ahead of the monotonic clock, either it was set, or the machine was suspended and the
+ * monotonic clock stood still. In both cases, leases must be renewed and the other nodes' clocks read again. Until two
+ * of them are known, the time from before the jump counts as one more clock. So the jump is only trusted once another
+ * node confirms it.
  */
 public final class NodeClock {
     /**
@@ -36,7 +37,10 @@ public final class NodeClock {
     /** The maximum time to wait for the other nodes' clocks after a jump. Each node sends its time once a second. */
     private static final long TIMEOUT_MILLIS = 2_000;
 
-    /** A clock that seems to have fallen back is believed after this time. Until then, its messages may only have waited. */
+    /**
+     * A peer's clock that appears to have jumped back is trusted after this long. Until then, its messages may just
+     * have been delayed.
+     */
     private static final long SETBACK_MILLIS = 3_000;
 
     private final LongSupplier wallMillis;
@@ -63,7 +67,7 @@ public final class NodeClock {
     }
 
     /**
-     * @param wallMillis milliseconds since 1970
+     * @param wallMillis Unix time in milliseconds
      * @param nanos the monotonic time, like {@link System#nanoTime()}
      */
     public NodeClock(LongSupplier wallMillis, LongSupplier nanos) {
@@ -72,7 +76,7 @@ public final class NodeClock {
         this.offsetMillis = measure();
     }
 
-    /** @return the wall clock less the monotonic one; too high, never too low, if the thread has to wait in between */
+    /** @return the wall clock minus the monotonic clock. A pause between the two readings can only make it too high */
     private long measure() {
         long monotonic = monotonicMillis();
         return wallMillis.getAsLong() - monotonic;
@@ -168,7 +172,7 @@ public final class NodeClock {
 
     /**
      * Computes the limits from the median of all clocks. If there are two medians, the one closer to this node's clock
-     * counts.
+     * is used.
      */
     private void allow() {
         var clocks = new ArrayList<>(others.values());

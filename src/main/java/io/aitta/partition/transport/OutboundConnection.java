@@ -23,7 +23,10 @@ import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The connection to one node, with the thread that opens it, reopens it and writes to it. Thread-safe; no method blocks. */
+/**
+ * The connection to one node, with the thread that opens it, reopens it and writes to it. Thread-safe; no method
+ * blocks.
+ */
 final class OutboundConnection {
     private static final Logger log = LoggerFactory.getLogger(OutboundConnection.class);
 
@@ -31,10 +34,10 @@ final class OutboundConnection {
     private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** A node rejects connections until it has learned of a new member, which is not worth a warning. */
+    /** A peer rejects a new member's connections until it learns of the member, so do not warn right away. */
     private static final long WARN_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** The maximum size of the messages that wait for one node. */
+    /** The maximum size of the messages waiting for one node. */
     private static final long MAX_QUEUED_BYTES = 16 << 20;
 
     /** @param batch null: a heartbeat is due */
@@ -42,7 +45,7 @@ final class OutboundConnection {
 
     private static final Queued HEARTBEAT = new Queued(null, 0);
 
-    /** @param source the local address; null: any */
+    /** @param source the local address; null means any */
     record Dialer(InetSocketAddress source, Optional<NodeTls> tls, HealthMonitor health) {}
 
     final String host;
@@ -98,20 +101,20 @@ final class OutboundConnection {
     }
 
     /**
-     * Reopens the connection, unless it is younger than {@code ageMillis}. A blocked write has no timeout of its own: TCP would try
-     * for about 15 minutes.
+     * Reopens the connection, unless it is younger than {@code ageMillis}. A blocked write has no timeout of its own:
+     * TCP would try for about 15 minutes.
      */
     void reopenIfOlderThan(long ageMillis) {
         var current = socket;
         Long since = openSinceNanos;
         if (since != null && System.nanoTime() - since >= TimeUnit.MILLISECONDS.toNanos(ageMillis)) {
-            // The plain socket, because closing a TLS socket would wait for the thread that writes.
+            // Close the underlying socket, because closing a TLS socket would block on the writer thread.
             PeerConnections.close(current);
             sendHeartbeat();
         }
     }
 
-    /** Cuts short the pause between two attempts to connect. */
+    /** Skips the rest of the reconnect backoff. */
     void retryNow() {
         LockSupport.unpark(thread);
     }
@@ -134,7 +137,7 @@ final class OutboundConnection {
             } catch (InterruptedException closed) {
                 return;
             } catch (Throwable e) {
-                // Every error is handled here, because nobody else would start this thread again.
+                // Catch everything, because this thread is never restarted.
                 failed(e);
             }
         }
@@ -146,7 +149,7 @@ final class OutboundConnection {
         plain.bind(dialer.source());
         plain.connect(new InetSocketAddress(InetAddress.getByName(host), port), CONNECT_TIMEOUT_MILLIS);
         if (plain.getLocalSocketAddress().equals(plain.getRemoteSocketAddress())) {
-            // TCP can connect a socket with itself if nobody listens on the port.
+            // A TCP socket can connect to itself if nothing is listening on the port.
             throw new ConnectException("the node connected to itself");
         }
         var secured = dialer.tls().isPresent() ? dialer.tls().get().opened(plain, host) : plain;

@@ -32,14 +32,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries the replicas' messages between nodes: each node keeps one TCP connection to every other node and sends on it ({@link
- * PeerFrames}). A message crosses two threads on its way, one that writes and one that reads. With Pekko's remoting it would cross
- * about ten, which cost more than all the rest of a small write. A message may be lost if its connection fails.
+ * Carries the replicas' messages between nodes: each node keeps one TCP connection to every other node and sends on it
+ * ({@link PeerFrames}). A message crosses two threads on its way, one that writes and one that reads. With Pekko's
+ * remoting it would cross about ten, which cost more than all the rest of a small write. A message may be lost if its
+ * connection fails.
  *
- * <p>The connections do not depend on Pekko Cluster. A node's address is learned from its membership or from its greeting, and is
- * kept for as long as the topology has the node. Heartbeats and silence are reported to the {@link HealthMonitor}.
+ * <p>The connections do not depend on Pekko Cluster. A node's address is learned from its membership or from its
+ * greeting, and is kept for as long as the topology has the node. Heartbeats and silence are reported to the
+ * {@link HealthMonitor}.
  *
- * <p>Memory is bounded by one connection for each known node, and {@value #MAX_UNAUTHENTICATED} that have not been accepted yet.
+ * <p>Memory is bounded by one connection for each known node, and {@value #MAX_UNAUTHENTICATED} that have not been
+ * accepted yet.
  *
  * <p>Thread-safe. {@link #send} never blocks.
  */
@@ -47,8 +50,8 @@ public final class PeerConnections implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(PeerConnections.class);
 
     /**
-     * A node is lost when nothing has come from it for this time. It is a socket timeout, so a pause of the receiver does not count.
-     * A sender's pause of a second must not count either.
+     * A node is considered lost after this much silence. It is a socket timeout, so receiver pauses do not trigger it,
+     * and it must be long enough to tolerate a one-second sender pause.
      */
     static final int SILENCE_MILLIS = 1_800;
 
@@ -91,7 +94,7 @@ public final class PeerConnections implements AutoCloseable {
      * Opens the port. Nothing is sent or received before {@link #start}.
      *
      * @param port 0: any free port
-     * @param sourceHost the address from which connections to other nodes are opened; empty: any
+     * @param sourceHost the address from which connections to other nodes are opened; empty means any
      * @param tls empty: connections are not encrypted
      */
     public PeerConnections(String bindHost, int port, String sourceHost, Optional<NodeTls> tls) throws IOException {
@@ -115,7 +118,7 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /**
-     * Begins to open and accept connections. Call it once.
+     * Starts opening and accepting connections. Call it once.
      *
      * @param receiver called with each message, on several threads; must not block
      */
@@ -161,8 +164,8 @@ public final class PeerConnections implements AutoCloseable {
     // ---- addresses ----------------------------------------------------------------------------------------------
 
     /**
-     * Dials a member of the cluster that this node is waiting to join. The member may need this node for the majority that
-     * removes the unreachable ones, and cannot dial it if its port has changed.
+     * Dials a member of the cluster that this node is waiting to join. The member may need this node to form the
+     * majority that removes unreachable members, but cannot dial it if this node's port has changed.
      */
     public void introduceTo(NodeId member, String host, int port) {
         if (!member.equals(health.self()) && !inbound.containsKey(member)) {
@@ -174,7 +177,8 @@ public final class PeerConnections implements AutoCloseable {
     private synchronized void review() {
         for (var node : health.nodes()) {
             var member = health.memberOf(node).orElse(null);
-            // An open connection has told us a newer address than the membership can.
+            // Skip nodes with an inbound connection: the address in their greeting is newer than the one in the
+            // membership.
             if (member != null && !node.equals(health.self()) && !inbound.containsKey(node)) {
                 Long dialed = dialedMembers.put(node, member.process());
                 if (dialed == null || dialed != member.process()) {
@@ -222,7 +226,7 @@ public final class PeerConnections implements AutoCloseable {
             } catch (SocketTimeoutException idle) {
                 review();
             } catch (IOException | Error e) {
-                // For example, the system may not allow any more threads.
+                // For example, the OS thread limit was reached.
                 if (!isClosed) {
                     warn("A connection of another node cannot be accepted: " + e.getMessage());
                     LockSupport.parkNanos(RECONNECT_NANOS);
@@ -234,7 +238,7 @@ public final class PeerConnections implements AutoCloseable {
     private void admit(Socket socket) {
         unauthenticated.add(socket);
         if (unauthenticated.size() > MAX_UNAUTHENTICATED) {
-            // The connection that has waited longest. A node sends its greeting immediately.
+            // Evict the oldest unauthenticated connection. A real node sends its greeting immediately.
             Optional.ofNullable(unauthenticated.poll()).ifPresent(PeerConnections::close);
         }
         start("aitta-peer-in", () -> serve(socket));
@@ -271,8 +275,9 @@ public final class PeerConnections implements AutoCloseable {
     }
 
     /**
-     * A node is accepted if it is a member, or if the topology knows its data directory. Otherwise it may belong to another cluster
-     * that has taken over an old address. While one process of a node is connected, no other is accepted.
+     * A node is accepted if it is a member, or if the topology knows its data directory. Otherwise it may belong to
+     * another cluster that has taken over an old address. While one process of a node is connected, no other is
+     * accepted.
      */
     private boolean isAcceptable(PeerGreeting greeting) {
         var node = new NodeId(greeting.getFromNode());
@@ -364,7 +369,7 @@ public final class PeerConnections implements AutoCloseable {
 
     // ---- helpers ------------------------------------------------------------------------------------------------
 
-    /** Anybody can cause these warnings, so they are limited. */
+    /** Rate-limited, because anyone who can connect can trigger these warnings. */
     private void warn(String message) {
         long now = System.nanoTime();
         if (now - warnedAtNanos >= WARN_INTERVAL_NANOS) {

@@ -8,11 +8,12 @@ import java.io.IOException;
 import java.net.ProtocolException;
 
 /**
- * The framing on the replication port. The node that connects sends {@link #MAGIC} and a greeting, gets {@link #MAGIC} back if it
- * is accepted, and from then on only sends. A frame is a type byte, a 32-bit length, and a message of {@code record.proto}.
+ * The framing on the replication port. The node that connects sends {@link #MAGIC} and a greeting, gets {@link #MAGIC}
+ * back if it is accepted, and from then on only sends. A frame is a type byte, a 32-bit length, and a message of
+ * {@code record.proto}.
  *
- * <p>Greetings and heartbeats are padded. So a network that loses large packets breaks the connection and keeps it from being
- * reopened, instead of passing the heartbeats and losing the writes.
+ * <p>Greetings and heartbeats are padded. So a network that loses large packets breaks the connection and keeps it from
+ * being reopened, instead of passing the heartbeats and losing the writes.
  */
 final class PeerFrames {
     /** "AIT" and the version of the protocol. */
@@ -78,7 +79,7 @@ final class PeerFrames {
             throw new ProtocolException("it announces a " + type + " frame of " + Integer.toUnsignedString(length)
                     + " bytes; the limit is " + type.maxBytes);
         }
-        // This allocates only as much as really arrives.
+        // readNBytes allocates as data arrives, rather than trusting the declared length.
         byte[] body = in.readNBytes(length);
         if (body.length < length) {
             throw new EOFException("it ended in the middle of a frame");

@@ -71,7 +71,7 @@ public final class BinlogState {
     }
 
     /**
-     * The log entries in a range of journal rows. Later rows replace earlier ones, and truncated entries are left out.
+     * The log entries in a range of journal rows. Later rows replace earlier ones, and truncated entries are omitted.
      *
      * @return consecutive entries from {@code from} to {@code to} at most; empty if {@code from} is not among them
      */

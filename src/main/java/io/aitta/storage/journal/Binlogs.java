@@ -6,7 +6,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
 /**
- * Reads binlogs and removes their old rows, without the actors that own them. Futures complete on the journal's own
+ * Reads binlogs and removes their old rows, bypassing the actors that own them. Futures complete on the journal's own
  * threads, so hand their results to an actor ({@code pipeToSelf}) and do not block.
  *
  * <p>A crash during a removal leaves a shorter binlog, never one with a gap. Removing rows that do not exist does
@@ -28,9 +28,9 @@ public class Binlogs {
     }
 
     /**
-     * The durable events from one sequence number to another, both included, in order: as many as fit into so many
-     * bytes as they are stored, but at least one if there is any. Purged events are left out. In segment files, this
-     * costs the same for old and new events and does not delay writes. In SQL, it takes turns with them.
+     * Reads the durable events in an inclusive range of sequence numbers, in order, up to a limit on their stored size.
+     * Returns at least one event if there is any, and omits purged ones. With segment files, old and new events cost
+     * the same to read, and writes are not delayed. With SQL, reads and writes share one connection.
      *
      * @return fails with {@link JournalException} if the journal cannot be read, or too many reads wait
      */
@@ -56,7 +56,9 @@ public class Binlogs {
         });
     }
 
-    /** All persistence ids in the journal; in a shared PostgreSQL database, also some of other nodes. Does not block. */
+    /**
+     * All persistence ids in the journal; in a shared PostgreSQL database, also some of other nodes. Does not block.
+     */
     public Set<String> persistenceIds() {
         return journal.engines().stream()
                 .flatMap(engine -> engine.reader().persistenceIds().stream())
@@ -64,8 +66,8 @@ public class Binlogs {
     }
 
     /**
-     * Removes the rows up to a sequence number, included, and all snapshots but the newest. The newest row always
-     * stays.
+     * Deletes the rows up to and including a sequence number, and all snapshots but the newest. The newest row is
+     * always kept.
      */
     public CompletionStage<Void> purge(String persistenceId, long toSequence) {
         return journal.of(persistenceId).purge(persistenceId, toSequence);

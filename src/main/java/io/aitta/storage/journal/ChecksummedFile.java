@@ -219,7 +219,7 @@ final class ChecksummedFile extends FileBaseDefault {
             return;
         }
         try {
-            // False: the file's times need not be synced. Its length is synced in any case.
+            // Timestamps need not be synced. force(false) still syncs the file length.
             file.force(false);
             unsynced = false;
         } catch (IOException e) {

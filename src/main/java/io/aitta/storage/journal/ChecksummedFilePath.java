@@ -14,7 +14,7 @@ import org.h2.store.fs.FilePathWrapper;
 public final class ChecksummedFilePath extends FilePathWrapper {
     private static final String SCHEME = "sealed";
 
-    /** Makes {@code sealed:} known to H2. May be called any number of times. */
+    /** Registers {@code sealed:} with H2. Idempotent. */
     static void register() {
         FilePath.register(new ChecksummedFilePath());
     }

@@ -112,7 +112,7 @@ final class ChunkChecksum {
         return header;
     }
 
-    /** The newer of the two copies of the file's header; null if neither is whole. */
+    /** The newer of the two copies of the file's header; null if neither is intact. */
     static Map<String, String> fileHeader(byte[] twoBlocks) {
         Map<String, String> first = wholeFileHeader(Arrays.copyOfRange(twoBlocks, 0, BLOCK));
         Map<String, String> second = wholeFileHeader(Arrays.copyOfRange(twoBlocks, BLOCK, 2 * BLOCK));
@@ -122,7 +122,7 @@ final class ChunkChecksum {
         return versionOf(first) >= versionOf(second) ? first : second;
     }
 
-    /** The version of the chunk that a file header names; 0 if it names none. */
+    /** The chunk version that a file header points to, or 0 if there is none. */
     static long versionOf(Map<String, String> fileHeader) {
         return Long.parseLong(fileHeader.getOrDefault("version", "0"), 16);
     }

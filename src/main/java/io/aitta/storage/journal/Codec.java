@@ -4,7 +4,7 @@ import org.apache.pekko.serialization.Serialization;
 import org.apache.pekko.serialization.Serializer;
 import org.apache.pekko.serialization.Serializers;
 
-/** Converts objects to rows by Pekko's serialization: the serializer's number, its manifest, its bytes. Thread-safe. */
+/** Converts objects to rows using Pekko serialization: serializer id, manifest and payload. Thread-safe. */
 final class Codec {
     private final Serialization serialization;
 

@@ -40,7 +40,7 @@ final class H2Database implements SqlDatabase {
     private static final int TIDY_BYTES = 256 * 1024;
     private static final int POOR_FILL_PERCENT = 50;
 
-    /** Part of the database's name in H2, so that no opening can be confused with one that has failed. */
+    /** Makes the H2 database name unique, so that a reopened database is not confused with a failed instance. */
     private static final AtomicLong OPENINGS = new AtomicLong();
 
     private final JournalSettings settings;
@@ -231,10 +231,7 @@ final class H2Database implements SqlDatabase {
         };
     }
 
-    /**
-     * Whether the operating system has failed, for example because the disk is full. H2 would report that as
-     * corruption.
-     */
+    /** Whether the cause is an OS error, such as a full disk. H2 would report that as corruption. */
     private static boolean isOfOperatingSystem(Throwable failure) {
         var root = Throwables.getRootCause(failure);
         return root instanceof IOException && !(root instanceof EOFException);

@@ -15,9 +15,9 @@ import java.util.TreeMap;
  * The entries that a binlog retains for watches and incremental backups, as a sparse index of its rows. It costs memory
  * for each chunk of {@link #CHUNK_BYTES}, not for each entry, so it can reach much further back than the Raft log.
  *
- * <p>It follows the log, including the uncommitted end. A snapshot transfer brings the history of its source, which is
+ * <p>It follows the log, including the uncommitted tail. A snapshot transfer brings the history of its source, which is
  * written to the binlog first and replaces this replica's own when the snapshot is installed. Raft never reads any of
- * this: a fault here can lose history, but no data.
+ * this: a bug here can lose history, but not data.
  *
  * <p>Changed only by events, on the replica's thread. Any thread may read it.
  */
@@ -140,10 +140,11 @@ public final class History {
         fetched.clear();
     }
 
-    /** Adds entries, which replace all from the first one on. */
+    /** Adds entries, overwriting any existing ones from the first new index onwards. */
     private void add(TreeMap<Long, HistoryChunk> to, List<Entry> entries, long row) {
         long first = entries.get(0).index().value();
-        // The rows of a chunk contain no other entries in between, so a read finds neither stale nor many of them.
+        // Extend a chunk only if no other entries were written in between, so that reading its rows never returns stale
+        // or unrelated entries.
         boolean continues = endsAt(to, first - 1) && lastRow(to) == Math.max(lastRow(chunks), lastRow(fetched));
         var chunk = continues ? to.lastEntry().getValue().toBuilder() : null;
         if (!continues) {

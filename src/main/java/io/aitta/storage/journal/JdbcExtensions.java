@@ -22,8 +22,8 @@ import slick.jdbc.JdbcBackend.JdbcDatabaseDef;
 import slick.jdbc.JdbcProfile;
 
 /**
- * What aitta-journal.conf plugs into Pekko Persistence JDBC. The DAOs are the plugin's default ones, and only tell the
- * {@link SqlJournal} which writes are in progress.
+ * The extensions that aitta-journal.conf plugs into Pekko Persistence JDBC. The DAOs behave like the default ones, but
+ * also report in-flight writes to the {@link SqlJournal}.
  */
 public final class JdbcExtensions {
     private JdbcExtensions() {}

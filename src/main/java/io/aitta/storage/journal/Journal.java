@@ -34,9 +34,9 @@ import org.apache.pekko.actor.ActorSystem;
  * system.getWhenTerminated().thenRun(journal::close);              // or after awaiting it
  * }</pre>
  *
- * <p>The binlogs of tables are in segment files, and that of the topology is in H2, where SQL can read its history. Or
- * all are in H2 or PostgreSQL. A write succeeds only when it is durable. Killing the process at any time is safe.
- * Thread-safe.
+ * <p>The binlogs of tables are in segment files, and that of the topology is in H2, where SQL can read its history.
+ * Alternatively, all of them are in H2 or PostgreSQL. A write succeeds only when it is durable. Killing the process at
+ * any time is safe. Thread-safe.
  */
 public final class Journal implements AutoCloseable {
     private static final String INSTANCE = "aitta.journal.instance";
@@ -65,7 +65,7 @@ public final class Journal implements AutoCloseable {
      * Opens the journal that {@code aitta.journal} describes, and creates it if there is none. Blocks for about as long
      * as it takes to read its files once.
      *
-     * @param corruption receives the corrupt data that any later read or write finds
+     * @param corruption notified if a later read or write detects corruption
      * @throws JournalException if it is corrupt, in use, of another version, not reachable or not writable
      */
     public static Journal open(Config config, JournalMetrics metrics, Corruption corruption) {
@@ -121,7 +121,7 @@ public final class Journal implements AutoCloseable {
                         + " is in use by another process; two nodes cannot share a data directory")));
     }
 
-    /** A node stays with the files in which its binlogs were first kept. */
+    /** Existing files take precedence over the setting: a node keeps the local backend that it was created with. */
     private static boolean usesSegments(JournalSettings settings) {
         return settings.backend() != Backend.POSTGRES
                 && (SegmentLog.isIn(settings.directory())
@@ -149,30 +149,30 @@ public final class Journal implements AutoCloseable {
         return ConfigFactory.empty().withValue(INSTANCE, ConfigValueFactory.fromAnyRef(instance));
     }
 
-    /** Access to the binlogs without the actors that own them. */
+    /** Direct access to the binlogs, bypassing the actors that own them. */
     public Binlogs binlogs() {
         return binlogs;
     }
 
-    /** The size of the waiting writes in bytes. */
+    /** The size of the queued writes in bytes. */
     public long queuedBytes() {
         return statuses().mapToLong(JournalEngine.Status::queuedBytes).sum();
     }
 
-    /** The number of writes that wait for a group commit. */
+    /** The number of writes waiting for a group commit. */
     public int queueDepth() {
         return statuses().mapToInt(JournalEngine.Status::queueDepth).sum();
     }
 
     /**
-     * For how long the journal has worked on its present group of writes, in nanoseconds; 0 if it is idle. The time
-     * that a write waits behind others does not count. Never blocks.
+     * How long the current group commit has been running, in nanoseconds, or 0 if the journal is idle. Excludes
+     * queueing time. Never blocks.
      */
     public long busyNanos() {
         return statuses().mapToLong(JournalEngine.Status::busyNanos).max().orElse(0);
     }
 
-    /** The reason why writes fail; empty if they do not. Never blocks. The journal recovers by itself. */
+    /** Why writes fail; empty if they do not. Never blocks. The journal recovers by itself. */
     public Optional<String> whyClosed() {
         return statuses().flatMap(status -> status.failure().stream()).findFirst();
     }
@@ -181,7 +181,7 @@ public final class Journal implements AutoCloseable {
         return engines().stream().map(JournalEngine::status);
     }
 
-    /** Begins to free more of the space of removed rows than is usually worth the writes. Does not block. */
+    /** Starts reclaiming the space of deleted rows more aggressively than usual. Does not block. */
     public void compact() {
         if (segments != null) {
             segments.writer().onLowSpace();
@@ -212,7 +212,9 @@ public final class Journal implements AutoCloseable {
         return readers;
     }
 
-    /** Finishes the queued work and closes the files. Blocks. Idempotent. Call it after the ActorSystem has terminated. */
+    /**
+     * Finishes the queued work and closes the files. Blocks. Idempotent. Call it after the ActorSystem has terminated.
+     */
     @Override
     public synchronized void close() {
         OPEN.remove(instance);

@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
  * A binlog backend: the operations that {@link Journal} and {@link Binlogs} need beyond Pekko's plugins. Thread-safe.
  */
 sealed interface JournalEngine extends AutoCloseable permits SegmentJournal, SqlJournal {
-    /** {@link Journal} explains the components. */
+    /** See the corresponding methods of {@link Journal}. */
     record Status(int queueDepth, long queuedBytes, long busyNanos, Optional<String> failure) {}
 
     Binlogs.Plugins plugins();

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 
 /**
  * A request to the journal has failed: its file is corrupt or in use, its disk or database fails, or its queue is full.
- * The message explains the problem and what helps. A write that fails with it may or may not be in the journal.
+ * The message explains the problem and how to fix it. A write that fails with it may or may not be in the journal.
  */
 public final class JournalException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -40,7 +40,7 @@ public final class JournalException extends RuntimeException {
                 cause);
     }
 
-    /** The disk's own error, which H2 wraps in errors of its own. */
+    /** The message of the underlying I/O error, which H2 wraps in its own exceptions. */
     static String rootMessage(Throwable failure) {
         Throwable root = Throwables.getRootCause(failure);
         return root.getMessage() == null ? root.toString() : root.getMessage();

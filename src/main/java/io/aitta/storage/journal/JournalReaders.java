@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A few threads that read from the journal, so that no dispatcher waits for the disk. Futures complete on these
- * threads, so their callbacks must not block. Nobody may interrupt the threads, because that would close the file.
+ * threads, so their callbacks must not block. The threads must never be interrupted, because that would close the file.
  */
 final class JournalReaders implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JournalReaders.class);
@@ -56,7 +56,7 @@ final class JournalReaders implements AutoCloseable {
         try {
             future.complete(read.call());
         } catch (Exception | Error e) {
-            // Callers must be notified of errors too, because a replica would wait for its binlog forever.
+            // Report Errors to the caller too, or the replica would wait for its binlog forever.
             corruption.check("the journal", e);
             future.completeExceptionally(new JournalException("reading from the journal failed: " + e.getMessage(), e));
         }

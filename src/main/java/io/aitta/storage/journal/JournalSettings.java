@@ -32,7 +32,7 @@ record JournalSettings(
     }
 
     /**
-     * @throws io.aitta.node.config.ConfigException if a setting is wrong; the message has its key and the allowed
+     * @throws io.aitta.node.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
     static JournalSettings from(Config root) {

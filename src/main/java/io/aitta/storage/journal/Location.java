@@ -1,8 +1,8 @@
 package io.aitta.storage.journal;
 
 /**
- * The place of a record in the segment files, packed into a {@code long} so that the index needs no object for it: the
- * segment's slot (17 bits), the offset (26) and the length (21). Never 0.
+ * The position of a record in the segment files, packed into a {@code long} so that the index needs no object for it:
+ * the segment's slot (17 bits), the offset (26) and the length (21). Never 0.
  */
 final class Location {
     private static final int LENGTH_BITS = 21;

@@ -108,7 +108,7 @@ public final class OfflineBinlog implements AutoCloseable {
     }
 
     /**
-     * Returns some of the rows from a sequence number on. An empty list means that there are no more rows.
+     * Returns a page of rows starting at a sequence number, or an empty list at the end.
      *
      * @throws JournalException if they cannot be read
      */

@@ -11,10 +11,10 @@ import slick.jdbc.PostgresProfile$;
 
 /**
  * A PostgreSQL database, which several nodes may share. It syncs with each commit, because this class turns
- * {@code synchronous_commit} on, and it limits its size by itself.
+ * {@code synchronous_commit} on, and reclaims space on its own.
  */
 final class PostgresDatabase implements SqlDatabase {
-    /** The number of a lock, so that nodes that start at the same time create the tables one after another. */
+    /** The id of the lock that serializes table creation when nodes start concurrently. */
     private static final long DDL_LOCK = 0x6169747461L;
 
     private final JournalSettings settings;

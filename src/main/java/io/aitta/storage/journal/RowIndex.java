@@ -21,7 +21,7 @@ public final class RowIndex {
     private final TreeMap<LogIndex, Run> runs = new TreeMap<>();
 
     /**
-     * Adds a row with entries from {@code first} on. Known rows that begin at or after this entry are removed, because
+     * Adds a row with entries from {@code first} on. Known rows that start at or after this entry are removed, because
      * that part of the log was truncated.
      */
     public void add(LogIndex first, long sequenceNumber) {

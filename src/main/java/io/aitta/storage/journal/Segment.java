@@ -18,7 +18,7 @@ import java.util.function.ObjLongConsumer;
 import java.util.zip.CRC32C;
 
 /**
- * One file of a {@link SegmentLog}. A frame is one group commit, and counts as a whole or not at all.
+ * One file of a {@link SegmentLog}. A frame is one group commit, and is atomic.
  *
  * <pre>
  *   file     header  frame...  zeros
@@ -36,7 +36,7 @@ final class Segment implements Closeable {
     static final int HEADER_BYTES = 20;
     private static final int FRAME_HEADER_BYTES = 12;
     private static final int RECORD_HEADER_BYTES = 8;
-    /** The unit that a disk writes completely or not at all. */
+    /** The unit that a disk writes atomically. */
     private static final int SECTOR_BYTES = 512;
     /** The JDK keeps a direct buffer of the size of a thread's largest read. */
     private static final int MAX_READ_BYTES = 1 << 20;
@@ -46,7 +46,7 @@ final class Segment implements Closeable {
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    /** Opens files and directories. Tests inject the faults of a disk here. */
+    /** Opens files and directories. Tests inject disk faults here. */
     interface Disk {
         Disk REAL = FileChannel::open;
 
@@ -77,7 +77,10 @@ final class Segment implements Closeable {
         fileBytes = (int) Math.min(file.size(), Location.MAX_SEGMENT_BYTES);
     }
 
-    /** Creates an empty segment, and replaces what an earlier attempt has left. Its name is durable afterwards. */
+    /**
+     * Creates an empty segment, replacing any leftover from an earlier attempt. Its directory entry is durable on
+     * return.
+     */
     static Segment create(Disk disk, Path path, long number, int previousLength) throws IOException {
         Files.deleteIfExists(path);
         var header = ByteBuffer.allocate(HEADER_BYTES);
@@ -117,7 +120,7 @@ final class Segment implements Closeable {
         return length;
     }
 
-    /** The size on disk, with preallocated space. For any thread. */
+    /** The size on disk, with preallocated space. May be called from any thread. */
     int fileBytes() {
         return fileBytes;
     }
@@ -129,7 +132,7 @@ final class Segment implements Closeable {
      *
      * @param durableLength up to here, frames are known to have been fsynced
      * @param content a heap buffer of at least {@link #fileBytes}
-     * @param records gets each record with its {@link Location}, in their order
+     * @param records gets each record with its {@link Location}, in order
      * @throws CorruptDataException unless all frames are intact, except a last one that a crash has torn
      */
     void scan(int durableLength, ByteBuffer content, ObjLongConsumer<SegmentRecord.Key> records) throws IOException {
@@ -176,9 +179,10 @@ final class Segment implements Closeable {
     }
 
     /**
-     * Whether a crash explains what follows the intact frames. A frame is begun only after the one before it was
-     * fsynced, so only the last can be torn. And a torn frame lacks whole sectors, which read as zeros or are beyond
-     * the end of the file; one that has all its sectors was changed later. etcd's WAL uses the same rule.
+     * Whether the bytes after the last intact frame are a torn write rather than corruption. Each frame is fsynced
+     * before the next is written, so only the last can be torn. A torn frame is missing whole sectors, which read as
+     * zeros or lie past the end of the file; a bad frame with all its sectors was corrupted later. etcd's WAL uses the
+     * same rule.
      */
     private boolean isTornTail(ByteBuffer content) {
         for (int at = length + 1; at < content.limit(); at++) {
@@ -206,7 +210,7 @@ final class Segment implements Closeable {
         write(file, frame.flip(), lastFrame);
     }
 
-    /** Removes all that follows the last durable frame. That is durable after the next {@link #sync}. */
+    /** Truncates the file after the last durable frame. The truncation is durable after the next {@link #sync}. */
     void truncate() throws IOException {
         file.truncate(length);
         fileBytes = length;
@@ -214,7 +218,7 @@ final class Segment implements Closeable {
 
     // ---- writing ------------------------------------------------------------------------------------------------
 
-    /** An upper bound of the size of a frame with these records. */
+    /** An upper bound on the size of a frame with these records. */
     static long maxFrameBytes(List<SegmentRecord> records) {
         long bytes = FRAME_HEADER_BYTES;
         for (var record : records) {
@@ -224,7 +228,7 @@ final class Segment implements Closeable {
     }
 
     /**
-     * Writes a frame after the last durable one. It counts once {@link #commit} has returned.
+     * Writes a frame after the last durable one. It is durable once {@link #commit} has returned.
      *
      * @param frame a buffer of at least {@link #maxFrameBytes}
      * @return the records' locations

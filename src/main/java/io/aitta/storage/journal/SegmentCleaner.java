@@ -10,9 +10,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Frees the space of deleted records. Binlogs are purged in about the order in which they were written, so the oldest
- * segment usually dies as a whole, and nothing is written twice. If an idle or lagging replica pins it, its live
- * records are appended to the log again. That happens if they are few, or if the log is more than half garbage; so
- * the log stays within twice its live data, or within {@code compact-above}.
+ * segment can usually be deleted without rewriting anything. If an idle or lagging replica pins it, its live records
+ * are appended to the log again. That happens if they are few, or if the log is more than half garbage; so the log
+ * stays within twice its live data, or within {@code compact-above}.
  *
  * <p>It works in small steps on the writer's thread, between group commits. It waits while the disk has no space for
  * all live records of the segment: copying a part would free nothing, and fail the writes of all replicas.
@@ -33,7 +33,7 @@ final class SegmentCleaner {
     private volatile boolean isSpaceLow;
     private long pausedUntil = System.nanoTime();
 
-    /** The segment that is being rewritten, and its records that were live when that began. */
+    /** The segment that is being rewritten, and its records that were live when that started. */
     private Segment source;
 
     private long[] locations;
@@ -45,16 +45,16 @@ final class SegmentCleaner {
         this.corruption = corruption;
     }
 
-    /** Tolerates less garbage, until that has been achieved. For any thread. */
+    /** Lowers the garbage threshold until the log is below it. May be called from any thread. */
     void onLowSpace() {
         isSpaceLow = true;
     }
 
     /**
-     * Does one step, if any is due.
+     * Runs one cleaning step, if needed.
      *
-     * @param nanos for how long it may read records
-     * @return whether it has done one
+     * @param nanos the time budget for reading records
+     * @return whether a step was run
      * @throws IOException if writing has failed
      */
     boolean step(long nanos) throws IOException {
@@ -91,7 +91,7 @@ final class SegmentCleaner {
             locations = log.index().liveIn(SegmentLog.slotOf(segment.number));
             next = 0;
         }
-        // If this step fails, the next one begins with the index again.
+        // If this step fails, the next one starts over from the index.
         source = null;
         List<SegmentRecord> live;
         try {

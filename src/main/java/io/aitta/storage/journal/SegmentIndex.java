@@ -31,7 +31,10 @@ final class SegmentIndex {
         long highest;
 
         long deletedTo;
-        /** The location of the newest deletion of events, which is live because it may be all that tells the above. */
+        /**
+         * The location of the latest deletion record. It stays live because it may be the only record of
+         * {@code highest}.
+         */
         long deletion;
     }
 
@@ -41,7 +44,7 @@ final class SegmentIndex {
     private final LongConsumer onLive;
     private final LongConsumer onDead;
 
-    /** The listeners get the location of each record that becomes live, and of each that stops being so. */
+    /** The listeners receive a record's location when it becomes live and when it becomes garbage. */
     SegmentIndex(LongConsumer onLive, LongConsumer onDead) {
         this.onLive = onLive;
         this.onDead = onDead;
@@ -137,7 +140,9 @@ final class SegmentIndex {
                 || snapshot != null && snapshot.location() == location;
     }
 
-    /** The events in a range of sequence numbers, both included: as many as fit into a size, but at least one. */
+    /**
+     * The locations of the events in an inclusive range of sequence numbers, up to {@code maxBytes} but at least one.
+     */
     synchronized long[] events(String persistenceId, long from, long to, long maxBytes) {
         var found = LongStream.builder();
         long bytes = 0;
@@ -167,7 +172,7 @@ final class SegmentIndex {
         return found;
     }
 
-    /** The highest sequence number that an event has had; 0 if there was none. */
+    /** The highest sequence number ever written, or 0 if there is none. */
     synchronized long highest(String persistenceId) {
         return of(persistenceId).highest;
     }

@@ -8,8 +8,9 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.persistence.SnapshotSelectionCriteria;
 
 /**
- * Binlogs in a {@link SegmentLog}: turns what {@link SegmentJournalPlugin}, {@link SegmentSnapshotPlugin} and
- * {@link Binlogs} ask for into records. Changes of a binlog take effect in the order of the calls. Thread-safe.
+ * Stores binlogs in a {@link SegmentLog}, translating requests from {@link SegmentJournalPlugin},
+ * {@link SegmentSnapshotPlugin} and {@link Binlogs} into records. Changes to a binlog are applied in call order.
+ * Thread-safe.
  */
 final class SegmentJournal implements JournalEngine {
     private static final Binlogs.Plugins PLUGINS = new Binlogs.Plugins("segment-journal", "segment-snapshot-store");
@@ -25,7 +26,7 @@ final class SegmentJournal implements JournalEngine {
         writer = new SegmentWriter(log, settings, metrics, corruption);
     }
 
-    /** Writes events, all or none. It fails unless their sequence numbers are higher than all before them. */
+    /** Writes events atomically. Fails unless their sequence numbers are higher than all earlier ones. */
     CompletableFuture<Void> append(String persistenceId, List<EventRow> events) {
         var records = events.stream()
                 .map(event -> new SegmentRecord(Kind.EVENT, persistenceId, event))
@@ -45,8 +46,8 @@ final class SegmentJournal implements JournalEngine {
     }
 
     /**
-     * The highest sequence number that an event has had. This waits for earlier writes, such as the last one of an
-     * actor's predecessor, and fails while the journal cannot be written, so that no replica begins then.
+     * The highest sequence number ever written. Waits for pending writes, such as one from the actor's previous
+     * incarnation. Fails while the journal is not writable, which keeps replicas from starting.
      */
     CompletableFuture<Long> highestSequenceNumber(String persistenceId) {
         return writer.submit(persistenceId, 0, frame -> index.highest(persistenceId));

@@ -29,11 +29,11 @@ import org.apache.pekko.persistence.SnapshotSelectionCriteria;
  * Opening reads all files, checks every checksum and builds the {@link SegmentIndex}.
  *
  * <ul>
- *   <li>The index has only durable records, so no reader sees data that a crash could take back.
- *   <li>A segment gets frames only after the {@link SegmentManifest} names it, and is deleted only after the manifest
- *       has stopped naming it. Files outside that range are left over from a crash.
- *   <li>Segments are deleted oldest first. So the record of a deletion outlives all that it has deleted.
- *   <li>After a method that writes has failed, {@link #repair} must succeed before the next one is called.
+ *   <li>The index has only durable records, so no reader sees data that a crash could lose.
+ *   <li>A segment gets frames only after the {@link SegmentManifest} lists it, and is deleted only after the manifest
+ *       no longer lists it. Files outside that range are left over from a crash.
+ *   <li>Segments are deleted oldest first. A deletion record therefore outlives the records that it deletes.
+ *   <li>After a failed write, {@link #repair} must succeed before the next one.
  * </ul>
  *
  * <p>One thread writes. Any thread may read, but must not be interrupted meanwhile, because that closes the file.
@@ -48,9 +48,9 @@ final class SegmentLog implements BinlogReader {
     private static final int SMALL_FRAME_BYTES = 32 << 10;
 
     private static final int PREALLOCATED_BYTES = 512 << 10;
-    /** A disk that cannot take this much is still full. */
+    /** The size of the test write that checks whether the disk is still full. */
     private static final int PROBE_BYTES = 4 << 20;
-    /** Records that are closer together are read with one system call. */
+    /** Records at most this far apart are read with one system call. */
     private static final int MAX_GAP_BYTES = 8 << 10;
 
     private static final int MAX_READ_BYTES = 1 << 20;
@@ -69,7 +69,7 @@ final class SegmentLog implements BinlogReader {
     private long bytes;
     private long liveBytes;
     private long syncNanos;
-    /** True while a durable frame is not completely in the index. Only opening the log again can heal that. */
+    /** True while a durable frame is only partly indexed. The log must be reopened to recover from that. */
     private boolean isIndexBehind;
 
     private SegmentLog(Segment.Disk disk, Path journalDirectory, int segmentBytes) {
@@ -190,8 +190,9 @@ final class SegmentLog implements BinlogReader {
     }
 
     /**
-     * Brings the files back to what is known to be durable, and checks that the disk takes new data. A failed fsync is
-     * never repeated: the kernel may have dropped the pages, and would report success. Instead, its frame is removed.
+     * Rolls the files back to the last known durable state, and checks that the disk accepts writes. A failed fsync is
+     * never retried, because the kernel may have dropped the dirty pages and would report success. Its frame is
+     * truncated instead.
      */
     void repair() throws IOException {
         if (isIndexBehind) {
@@ -219,7 +220,7 @@ final class SegmentLog implements BinlogReader {
 
     // ---- writing ------------------------------------------------------------------------------------------------
 
-    /** Makes records durable, all or none, with one fsync. Then readers see them. */
+    /** Appends records atomically, with one fsync. They become visible to readers once they are durable. */
     void append(List<SegmentRecord> records) throws IOException {
         int maxBytes = Math.toIntExact(Segment.maxFrameBytes(records));
         if (active.length() > Segment.HEADER_BYTES && active.length() + maxBytes > segmentBytes) {
@@ -255,7 +256,7 @@ final class SegmentLog implements BinlogReader {
         return syncNanos;
     }
 
-    /** Continues in a new segment. */
+    /** Rolls over to a new segment. */
     void roll() throws IOException {
         if (bySlot.size() == Location.SLOTS) {
             throw new IOException("there are " + Location.SLOTS + " segments; raise aitta.journal.segment-size");
@@ -362,7 +363,7 @@ final class SegmentLog implements BinlogReader {
                 }
                 return records.stream().map(SegmentRecord::row).toList();
             } catch (ClosedChannelException e) {
-                // If the segment was deleted since the lookup, the index now has the new places of its records.
+                // If the segment was deleted since the lookup, the index now has the new locations of its records.
                 if (bySlot.containsKey(Location.slot(locations[records.size()]))) {
                     throw e;
                 }

@@ -7,8 +7,8 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 
 /**
- * Says which segments exist, so that a lost or shortened file is not mistaken for a shorter log. It is overwritten in
- * place, like PostgreSQL's control file: a part of one sector is written atomically, and needs no free space.
+ * Records which segments exist, so that a lost or truncated file is not mistaken for a shorter log. It is overwritten
+ * in place, like PostgreSQL's control file: a part of one sector is written atomically, and needs no free space.
  *
  * <pre>
  *   checksum (4)  version (4)  first (8)  last (8)  durable length (4)
@@ -23,7 +23,7 @@ record SegmentManifest(long first, long last, int durableLength) {
 
     private static final int BYTES = 28;
 
-    /** @throws JournalException if the log is of another version */
+    /** @throws JournalException if the log has a different version */
     static SegmentManifest read(FileChannel file, Path path) throws IOException {
         var bytes = ByteBuffer.allocate(BYTES);
         Segment.read(file, path, bytes, 0);

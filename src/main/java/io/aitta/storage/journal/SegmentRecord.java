@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 
 /**
  * One change of one binlog, as a {@link Segment} stores it. The state of the journal is the result of all records in
- * their order.
+ * order.
  *
  * <pre>
  *   kind (1)  sequence number (8)  time (8)  persistence id
@@ -19,10 +19,10 @@ import java.nio.ByteBuffer;
  */
 record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
     private static final int FIXED_BYTES = 1 + 2 * Long.BYTES + Integer.BYTES + 4 * Short.BYTES;
-    /** Leaves space for the strings beside the largest payload, within the length that the index can hold. */
+    /** Small enough that a record with the largest payload still fits the index's length field. */
     private static final int MAX_STRING_BYTES = 4096;
 
-    /** The ordinal is stored, so new kinds go to the end. */
+    /** The ordinal is persisted, so add new kinds at the end. */
     enum Kind {
         EVENT,
         SNAPSHOT,
@@ -62,7 +62,7 @@ record SegmentRecord(Kind kind, String persistenceId, EventRow row) {
         return new Key(kind, persistenceId, row.sequenceNumber(), row.writtenAtMillis());
     }
 
-    /** An upper bound of the encoded size. */
+    /** An upper bound on the encoded size. */
     int maxBytes() {
         return FIXED_BYTES + 3 * stringChars(persistenceId, row) + row.payload().length;
     }

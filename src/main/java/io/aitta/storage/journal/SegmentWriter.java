@@ -20,18 +20,18 @@ import org.slf4j.LoggerFactory;
 /**
  * The only thread that writes to a {@link SegmentLog}. All writes that arrive during a commit go into the next one
  * together and are fsynced once, so the cost hardly grows with the number of replicas. A write never waits for others
- * to join it, and is never rejected because many wait: a replica would treat that as a failure of the journal.
+ * to join it, and is never rejected because of a long queue: a replica would treat that as a failure of the journal.
  *
  * <p>A future succeeds only after its write is durable. If a commit fails, all writes fail until the log is repaired.
  * Futures complete on this thread, so their callbacks must not block.
  */
 final class SegmentWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentWriter.class);
-    /** With the largest group before it, this still fits into the largest segment. */
+    /** A write of this size still fits in a maximum-size segment when it is added to a full group. */
     private static final long MAX_WRITE_BYTES = Location.MAX_SEGMENT_BYTES / 2;
 
     private static final long MIN_CLEANING_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
-    /** The longest sleep. It limits the delay of a write if the round that has queued it hangs. */
+    /** The maximum sleep time. It bounds the delay of a write if the round that queued it hangs. */
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final SegmentLog log;
@@ -42,7 +42,7 @@ final class SegmentWriter implements AutoCloseable {
     private final Thread thread = new Thread(this::run, "aitta-journal-writer");
     private final Runnable wake = () -> LockSupport.unpark(thread);
     private volatile boolean closing;
-    /** The time when the work in progress began; null if the writer is idle. */
+    /** When the work in progress started; null if the writer is idle. */
     private volatile Long busySinceNanos;
     /** Null while the log can be written. */
     private volatile Throwable failure;
@@ -88,9 +88,9 @@ final class SegmentWriter implements AutoCloseable {
     /**
      * Queues a change of one binlog.
      *
-     * @param bytes an upper bound of the size of its events and snapshots
+     * @param bytes an upper bound on the size of its events and snapshots
      * @param change runs on the writer's thread, when the index shows all earlier changes of this binlog. It adds its
-     *     records to the list, or throws {@link JournalException} to fail alone
+     *     records to the list, or throws {@link JournalException} to fail only this change
      */
     <T> CompletableFuture<T> submit(String persistenceId, long bytes, Function<List<SegmentRecord>, T> change) {
         if (bytes > MAX_WRITE_BYTES) {
@@ -140,7 +140,7 @@ final class SegmentWriter implements AutoCloseable {
         busySinceNanos = begun;
         try {
             gather(group);
-            // Repairing cannot wait for a write, because after a failure the replicas begin by reading.
+            // Repair without waiting for a write, because replicas recovering from a failure read first.
             if (failure != null && begun - repairAtNanos >= 0) {
                 log.repair();
                 failure = null;
@@ -155,7 +155,7 @@ final class SegmentWriter implements AutoCloseable {
             busySinceNanos = System.nanoTime();
             return cleaner.step(Math.max(MIN_CLEANING_NANOS, System.nanoTime() - begun));
         } catch (IOException | RuntimeException | Error e) {
-            // Even after an Error the callers must be told and the thread must continue: nobody would start it again.
+            // Even after an Error, notify the callers and keep running, because this thread is never restarted.
             if (failure == null) {
                 metrics.failed();
                 LOG.error("Writing to the journal failed; nothing is acknowledged until it is repaired", e);
@@ -171,7 +171,9 @@ final class SegmentWriter implements AutoCloseable {
         }
     }
 
-    /** Takes waiting writes in their order. A second one of the same binlog must see the first, and ends the group. */
+    /**
+     * Collects queued writes in order. A second write to the same binlog ends the group, because it must see the first.
+     */
     private void gather(List<Write<?>> group) {
         var binlogs = new HashSet<String>();
         long bytes = 0;

@@ -10,7 +10,8 @@ interface SqlDatabase {
     JdbcProfile profile();
 
     /**
-     * Creates or checks the database, and connects to it in auto-commit mode. After {@link #abandon}, this opens it again.
+     * Creates or checks the database, and connects to it in auto-commit mode. After {@link #abandon}, this opens it
+     * again.
      *
      * @throws JournalException if the database is corrupt, in use, or of another version
      */

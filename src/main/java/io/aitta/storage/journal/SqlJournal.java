@@ -166,7 +166,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
 
     @Override
     public CompletableFuture<Void> drop(String persistenceId) {
-        // The last write of the stopped actor may still wait in its plugin. It must not outlive the binlog.
+        // The stopped actor's last write may still be queued in the plugin. Wait for it, so that it is dropped too.
         var earlier = writes.stream()
                 .filter(write -> write.persistenceId().equals(persistenceId))
                 .map(Write::ended);
@@ -200,7 +200,7 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
         }
     }
 
-    /** Tidying also opens a failed database again, even if nobody else asks for it. */
+    /** Maintenance also reopens a failed database, even if there are no requests. */
     private boolean hasChores() {
         return isUntidy || source.failure().isPresent();
     }
@@ -217,8 +217,8 @@ final class SqlJournal implements JournalEngine, BinlogReader, JdbcDataSource {
     }
 
     /**
-     * Deletes one chunk, and then lets writes have their turn. But if a binlog is purged again before its last purge
-     * is done, writes wait, so that purging keeps up with them.
+     * Deletes one chunk, then yields to writes. If a binlog has more than one purge queued, it keeps going instead, so
+     * that purging keeps up with the writes.
      */
     private void removeSome() {
         var taken = new ArrayList<Removal>();

@@ -22,13 +22,13 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>Closing a borrowed connection makes its commits durable, or throws. Slick does that before it reports success.
- *       As there is one connection, nobody reads what is not durable yet.
+ *       As there is one connection, readers only see durable data.
  *   <li>After any failure that is not about a single row, the database is abandoned and later opened again, because
- *       after a failed fsync the operating system's return codes prove nothing.
- *   <li>The node learns of calls that hang, and of corrupt data.
+ *       after a failed fsync the operating system's return codes cannot be trusted.
+ *   <li>Hung calls and corruption are reported to the node.
  * </ul>
  *
- * <p>Thread-safe. Borrowers are served in their order.
+ * <p>Thread-safe. Borrowers are served in FIFO order.
  */
 final class SqlSource implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SqlSource.class);
@@ -43,9 +43,9 @@ final class SqlSource implements AutoCloseable {
     private final JournalMetrics metrics;
     private final Corruption corruption;
     private final Semaphore permit = new Semaphore(1, true);
-    /** The time when the call in progress began; null if there is none. */
+    /** When the call in progress started; null if there is none. */
     private volatile Long busySinceNanos;
-    /** The reason why the database is not open; null while it is. */
+    /** Why the database is not open; null while it is. */
     private volatile Throwable failure;
 
     /** Null while the database is not open. */
@@ -66,7 +66,7 @@ final class SqlSource implements AutoCloseable {
     }
 
     /**
-     * Waits for the connection. Close it to give it back.
+     * Waits for the connection. Close it to return it to the pool.
      *
      * @throws JournalException if the database is not open
      */
@@ -86,7 +86,7 @@ final class SqlSource implements AutoCloseable {
         return new Loan().watched(Connection.class, connection);
     }
 
-    /** Borrows the connection for work that needs the driver's own object, and treats its failure as any other. */
+    /** Borrows the unwrapped driver connection, with the usual failure handling. */
     <T> T belowJdbc(Work<T> work) throws SQLException {
         var borrowed = borrow();
         try (borrowed) {
@@ -114,7 +114,7 @@ final class SqlSource implements AutoCloseable {
         }
     }
 
-    /** In SQL, class 22 is a value that does not fit, and class 23 a row that exists already. */
+    /** SQLSTATE class 22 is a data exception, and class 23 is a constraint violation such as a duplicate key. */
     private static boolean isRowError(SQLException e) {
         return e.getSQLState() != null && e.getSQLState().matches("2[23].*");
     }
@@ -231,7 +231,7 @@ final class SqlSource implements AutoCloseable {
             if (connection != null && isFree) {
                 database.close(connection);
             } else if (connection != null) {
-                // A replay that its ActorSystem has left unfinished never gives the connection back.
+                // A replay that was cut short by ActorSystem termination never returns the connection.
                 abandon(new JournalException("the journal is closed"));
             }
         } catch (SQLException e) {

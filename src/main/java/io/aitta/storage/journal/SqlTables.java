@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The SQL for what Pekko Persistence JDBC does not do with its tables: creating them, reading by size, and deleting in
- * chunks. Names are quoted, because the plugin's are in lower case in H2 too.
+ * SQL for the operations that Pekko Persistence JDBC lacks: table creation, size-limited reads and chunked deletes.
+ * Identifiers are quoted, because the plugin uses lower-case names in H2 too.
  */
 final class SqlTables {
     /** The version of the tables and rows that this code reads and writes. */
@@ -22,7 +22,7 @@ final class SqlTables {
     private static final long BYTES_DELETED_AT_ONCE = 1 << 20;
 
     private static final int ROWS_AT_ONCE = 256;
-    /** H2 reads an index in order only if the order begins with the index's first column. */
+    /** H2 sorts by an index only if ORDER BY starts with the index's first column. */
     private static final String RANGE =
             """
              FROM "event_journal" WHERE "persistence_id" = ? AND "sequence_number" BETWEEN ? AND ? AND NOT "deleted"
@@ -51,11 +51,11 @@ final class SqlTables {
                 update(connection, sql);
             }
         }
-        // This is also a test write, which fails if the database can only be read.
+        // This doubles as a test write, which fails if the database is read-only.
         update(connection, "UPDATE aitta_journal SET opened = opened + 1");
     }
 
-    /** @throws JournalException if the tables are of another version */
+    /** @throws JournalException if the tables have a different version */
     static void checkVersion(Connection connection) throws SQLException {
         var versions = query(connection, "SELECT schema_version FROM aitta_journal", row -> row.getInt(1));
         int version = versions.isEmpty() ? 0 : versions.get(0);
@@ -118,15 +118,15 @@ final class SqlTables {
     }
 
     /**
-     * The last event of a range that fits into a size together with those before it, but at least the first; -1 if the
-     * range is empty. Both databases keep the whole result of a query in memory, so its size must be known before.
+     * The sequence number of the last event that fits in {@code maxBytes}, or -1 if the range is empty. The first event
+     * always fits. Both databases buffer the whole result set, so its size must be known in advance.
      */
     private static long lastWithin(Connection connection, String id, long from, long to, long maxBytes)
             throws SQLException {
         String sql = "SELECT \"sequence_number\", OCTET_LENGTH(\"event_payload\")" + RANGE + "LIMIT ?";
         long last = -1;
         long bytes = 0;
-        // H2 loads each row that it counts, so the first query takes few.
+        // H2 loads every row that it counts, so start with a small limit.
         for (int limit = 16; ; limit = Math.min(2 * limit, ROWS_AT_ONCE)) {
             var sizes = query(
                     connection,

@@ -47,13 +47,13 @@ final class CloseGuard {
         }
     }
 
-    /** Reports a failure if it means corrupt data, and returns it. */
+    /** Reports the failure if it indicates corruption, and returns it. */
     StoreException reported(StoreException failure) {
         corruption.check("the store", failure);
         return failure;
     }
 
-    /** Does nothing if the store is closed, because closing the store has then done this work. */
+    /** Does nothing if the store is closed, because closing it has already done the cleanup. */
     void insideIfOpen(Runnable action) {
         lock.readLock().lock();
         try {

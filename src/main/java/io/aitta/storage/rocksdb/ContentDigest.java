@@ -11,15 +11,14 @@ import java.util.HexFormat;
 
 /**
  * A digest of what a replica holds at one log index, which is the same on all replicas of the partition: its values,
- * its sessions, its expiry index, and its apply state. Each kind has a digest of its own, which shows in which kind
- * replicas differ.
+ * its sessions, its expiry index, and its apply state. Each part is digested separately, to show where replicas differ.
  *
- * <p>The generation is left out: it counts the snapshots that a replica has installed, so it differs between replicas.
+ * <p>The generation is omitted: it counts the snapshots that a replica has installed, so it differs between replicas.
  * Not thread-safe.
  */
 public final class ContentDigest {
     /**
-     * SHA-256 in hexadecimal of the rows of each kind in the order of their keys, and of the apply state.
+     * SHA-256 in hexadecimal of the rows of each kind in key order, and of the apply state.
      *
      * @param bytes total size of keys and rows
      */
@@ -65,7 +64,7 @@ public final class ContentDigest {
         bytes += typedKey.size() + row.length;
     }
 
-    /** The length comes before the data, so that different rows never give the same input. */
+    /** Data is length-prefixed, so that different rows never produce the same digest input. */
     private void update(MessageDigest kind, int number) {
         kind.update(length.clear().putInt(number).flip());
     }

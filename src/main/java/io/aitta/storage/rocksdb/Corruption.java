@@ -8,9 +8,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.Status;
 
 /**
- * The one place to which a node's store and journal report corrupt data, whichever operation has found it. The first
- * report stands until the node restarts: all replicas share the same files, so later ones add nothing. Thread-safe;
- * never blocks.
+ * Collects corruption reports from a node's store and journal. Only the first report is kept, until the node restarts:
+ * all replicas share the same files, so later ones add nothing. Thread-safe; never blocks.
  */
 public final class Corruption {
     private final CompletableFuture<String> first = new CompletableFuture<>();
@@ -48,7 +47,8 @@ public final class Corruption {
     }
 
     /**
-     * @param listener gets the first report, on the thread that makes it, or at once if there is one. Must not block
+     * @param listener called with the first report on the reporting thread, or immediately if there already is one.
+     *     Must not block
      */
     public void whenFound(Consumer<String> listener) {
         first.thenAccept(listener);

@@ -21,11 +21,11 @@ import org.slf4j.LoggerFactory;
 public final class DiskMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskMonitor.class);
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
-    /** While less than {@link #NEAR} times the reserve is free: it may be reached soon. */
+    /** The check interval while free space is below {@link #NEAR} times the reserve. */
     private static final long SHORT_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private static final int NEAR = 4;
-    /** Compaction changes the free space all the time, so more space only counts after it has lasted for this time. */
+    /** Free space fluctuates during compaction, so an increase is ignored until it has lasted this long. */
     private static final long LASTING_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final RocksStore store;
@@ -35,24 +35,21 @@ public final class DiskMonitor implements AutoCloseable {
     private final Consumer<DiskSpace> listener;
     private final Thread thread = new Thread(this::run, "aitta-disk-monitor");
     private volatile boolean closing;
-    /** The time when the current check began; null if none is in progress. */
+    /** When the current check started; null if none is in progress. */
     private volatile Long checkingSinceNanos;
-    /** The reason why there is no space; null if there is space. */
+    /** Why there is no space; null if there is space. */
     private volatile String withoutSpace;
     /** The free space at the last check, on the fullest disk. */
     private volatile long freeBytes = Long.MAX_VALUE;
 
     private volatile DiskSpace space = DiskSpace.ENOUGH;
-    /**
-     * Used only by the monitor's thread: the time since which there is enough space again; null if there is not, or has
-     * been for long.
-     */
+    /** When free space became sufficient again; null if it is still low or recovered long ago. Monitor thread only. */
     private Long enoughSinceNanos;
 
     private boolean isNearReserve;
 
     /**
-     * Begins to check.
+     * Starts monitoring.
      *
      * @param directories the directories that are written to
      * @param minFreeBytes a disk with less free space counts as full
@@ -74,7 +71,7 @@ public final class DiskMonitor implements AutoCloseable {
         thread.start();
     }
 
-    /** The present problem with the disks; empty if none is known. Never blocks. */
+    /** The current disk problem, if any. Never blocks. */
     public Optional<String> trouble() {
         return writeFailure()
                 .map(failure -> "the store cannot write to its disk: " + failure.getMessage())
@@ -130,7 +127,7 @@ public final class DiskMonitor implements AutoCloseable {
             try {
                 store.tryWriting();
             } catch (StoreException failed) {
-                // The store remembers its error. If the store is closed, nobody needs the result.
+                // The store records the error itself. If it is closed, the result no longer matters.
             }
             withoutSpace = checkSpace();
             checkingSinceNanos = null;
@@ -143,7 +140,7 @@ public final class DiskMonitor implements AutoCloseable {
         try {
             listener.accept(space);
         } catch (RuntimeException | Error e) {
-            // For example, the system may not allow any more threads. Nobody would start this thread again.
+            // For example, the OS thread limit was reached. Keep running, because this thread is never restarted.
             LOG.error("The state of the disks could not be published; trying again after the next check", e);
         }
     }

@@ -7,15 +7,14 @@ public enum DiskSpace {
      * The reserve has been reached: what is left is needed to delete data, to compact files and to keep the topology.
      */
     LOW,
-    /** So little that the next write may fail. */
+    /** So little space is left that the next write may fail. */
     NONE;
 
     /** The level returns to {@link #ENOUGH} only when the free space is at least {@code reserve + reserve / MARGIN}. */
     private static final int MARGIN = 4;
 
     /**
-     * The new level for the free space measured now. Between two levels it stays the same, so that nodes do not switch
-     * back and forth.
+     * Returns the level for a new free space measurement, with hysteresis to prevent flapping.
      *
      * @param leastBytes with less free space, the level is {@link #NONE}
      * @param reserveBytes with less free space, {@link #ENOUGH} changes to {@link #LOW}

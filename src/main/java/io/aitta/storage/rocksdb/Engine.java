@@ -35,9 +35,8 @@ import org.rocksdb.WriteBufferManager;
 import org.rocksdb.WriteOptions;
 
 /**
- * RocksDB with the settings of this store: with bounded memory, without a write-ahead log, and returning
- * unused native memory. All rows are in one column family, so after a crash the store has all writes up to some point
- * and none after it.
+ * Wraps RocksDB, configured for bounded memory, no write-ahead log, and release of unused native memory. All rows are
+ * in one column family, so a crash always leaves a prefix of the writes.
  *
  * <p>Every method but {@link #open}, {@link #guard} and {@link #close} must be called inside the {@link CloseGuard}.
  */
@@ -58,10 +57,10 @@ final class Engine {
 
     private static final int DELETION_WINDOW = 50_000;
 
-    /** Overlapping removed ranges in memory cost every read a time that grows with the square of their number. */
+    /** The cost of each read is quadratic in the number of overlapping range tombstones in the memtable. */
     private static final int RANGES_TO_FLUSH = 500;
 
-    /** Merging many flushed files at once writes the level below less often. */
+    /** Compacting many L0 files at a time reduces write amplification. */
     private static final int L0_FILES_TO_COMPACT = 8;
 
     /** The ranges in which {@link #backlog} rises from 0 to 1. RocksDB blocks writers only well beyond them. */
@@ -171,7 +170,7 @@ final class Engine {
                 .setCacheIndexAndFilterBlocks(true)
                 .setCacheIndexAndFilterBlocksWithHighPriority(true)
                 .setPinL0FilterAndIndexBlocksInCache(true);
-        // Scans skip removed rows one by one, and without new data nothing else would start a compaction.
+        // Scans skip tombstones one by one, and without new writes nothing else would trigger a compaction.
         var removed = TablePropertiesCollectorFactory.NewCompactOnDeletionCollectorFactory(
                 DELETION_WINDOW, DELETIONS_TO_COMPACT, 0);
         natives.push(removed);
@@ -232,22 +231,22 @@ final class Engine {
         var rows = db.multiGetAsList(readOptions, keys);
         for (int i = 0; i < rows.size(); i++) {
             if (rows.get(i) == null) {
-                // The row may be missing or corrupt. Only this call reports corruption.
+                // multiGet returns null for both missing and corrupt rows. A single get throws on corruption.
                 get(keys.get(i));
             }
         }
         return rows;
     }
 
-    /** Looks at a row, and tells whether to continue. */
+    /** Visits a row and returns whether to continue. */
     @FunctionalInterface
     interface Visitor {
         boolean visit(RocksIterator row) throws RocksDBException;
     }
 
     /**
-     * Visits the rows of a range in their order. Rows behind the range cost nothing. Without an end, the iterator would
-     * skip all removed rows there until it finds an existing one.
+     * Visits the rows of a range in order. The iterator has an upper bound, because it would otherwise scan all
+     * tombstones past the range in search of a live row.
      *
      * @return whether the visitor has stopped before the end of the range
      */
@@ -260,7 +259,7 @@ final class Engine {
                     return true;
                 }
             }
-            // An iterator that failed looks like one at its end.
+            // A failed iterator looks exhausted, so check its status.
             rows.status();
             return false;
         }
@@ -321,20 +320,20 @@ final class Engine {
     void compact() throws RocksDBException {
         long changes = db.getLatestSequenceNumber() - trials;
         if (changes != compactedAt && !reclaimer.isReclaimingAll()) {
-            // Open snapshots keep old rows on the disk. In this case, the next call tries again.
+            // Open snapshots pin old rows on disk. If there are any, the next call compacts again.
             long done = db.getLongProperty("rocksdb.num-snapshots") == 0 ? changes : 0;
             flush();
             reclaimer.reclaimAll(() -> compactedAt = done);
         }
     }
 
-    /** Work with ranges of keys. */
+    /** An action on key ranges. */
     @FunctionalInterface
     interface OnRanges<T> {
         T run(List<Range> ranges) throws RocksDBException;
     }
 
-    /** Does work with the ranges between neighbours in a list of keys. The ranges exist only meanwhile. */
+    /** Runs an action on the ranges between adjacent keys. The ranges are valid only during the call. */
     static <T> T between(List<byte[]> keys, OnRanges<T> work) throws RocksDBException {
         var bounds = keys.stream().map(Slice::new).toList();
         try {
@@ -373,9 +372,8 @@ final class Engine {
     }
 
     /**
-     * The bytes in files for each byte of a row, as an average of the whole store: less than 1 if the data can be
-     * compressed; 1 without files. Once there are files, it is computed at most once a minute, because writers have to
-     * wait meanwhile.
+     * The ratio of file size to raw row size across the store: below 1 for compressible data, and 1 if there are no
+     * files. Once there are files, it is recomputed at most once a minute, because that blocks writers.
      */
     double filesToRows() throws RocksDBException {
         var known = filesToRows;

@@ -7,7 +7,7 @@ import java.util.OptionalLong;
 import org.rocksdb.RocksDBException;
 
 /**
- * Remembers where the expiry index begins. Due entries are deleted from the front, so without this every search would
+ * Remembers where the expiry index starts. Due entries are deleted from the front, so without this every search would
  * have to skip all tombstones that are not compacted yet.
  *
  * <p>Changed by one thread at a time; any thread may read.

@@ -27,7 +27,7 @@ public final class NativeLibrary {
     }
 
     /**
-     * Must be called before anything of RocksDB is used. Idempotent; thread-safe.
+     * Must be called before any RocksDB class is used. Idempotent; thread-safe.
      *
      * @param directory where the library is unpacked; if it cannot be loaded from there, the temporary directory is
      *     tried
@@ -57,7 +57,7 @@ public final class NativeLibrary {
                 failures.get(directory));
     }
 
-    /** Returns the reason of a failure. Java's message begins with the library's path, twice; this part is removed. */
+    /** The failure message, without the library path that the JVM prepends twice. */
     private static String reason(Throwable failure) {
         String message = String.valueOf(failure.getMessage());
         return message.substring(message.lastIndexOf(": ") + 1).strip();
@@ -81,7 +81,7 @@ public final class NativeLibrary {
         try (var files = Files.newDirectoryStream(directory)) {
             for (Path file : files) {
                 if (!file.toFile().delete()) {
-                    // This system does not remove files that are in use.
+                    // This OS cannot delete files that are in use.
                     directory.toFile().deleteOnExit();
                     file.toFile().deleteOnExit();
                     return;

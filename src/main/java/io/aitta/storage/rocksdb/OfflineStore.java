@@ -98,7 +98,7 @@ public final class OfflineStore {
     }
 
     /**
-     * Reads only the apply states of all replicas. Those that cannot be decoded are left out.
+     * Reads only the apply states of all replicas. Those that cannot be decoded are omitted.
      *
      * @throws StoreException if the store cannot be read
      */

@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Frees the space of removed key ranges in the background, one range after the other. Ranges that touch each other are
- * combined. The thread only lives while there is something to do. If a compaction fails, RocksDB's own compaction does
- * the same later.
+ * Frees the space of removed key ranges in the background, one range after the other. Adjacent ranges are merged. The
+ * thread only lives while there is something to do. If a compaction fails, RocksDB's own compaction does the same
+ * later.
  *
  * <p>At most one range waits for each dropped partition and each replaced generation.
  */
@@ -29,7 +29,7 @@ public final class Reclaimer {
             .setExclusiveManualCompaction(false)
             // Otherwise RocksDB could move a file with only a range tombstone to the last level without compacting it.
             .setBottommostLevelCompaction(CompactRangeOptions.BottommostLevelCompaction.kForceOptimized);
-    /** Skips files that only have rows in use. */
+    /** Skips files that contain only live rows. */
     private final CompactRangeOptions optionsOfAll = new CompactRangeOptions().setExclusiveManualCompaction(false);
 
     private final ThreadPoolExecutor thread;
@@ -47,7 +47,7 @@ public final class Reclaimer {
         thread.allowCoreThreadTimeOut(true);
     }
 
-    /** Frees the space of the keys from {@code from} to {@code to}, excluded. They were removed. */
+    /** Reclaims the space of the deleted key range {@code [from, to)}. */
     public synchronized void reclaim(byte[] from, byte[] to) {
         waiting.add(new KeyRange(from, to));
         if (waiting.size() == 1 && !stopped) {
@@ -78,7 +78,7 @@ public final class Reclaimer {
         }
     }
 
-    /** Returns when no compaction is running any more. Waiting ranges are left to RocksDB's own compaction. */
+    /** Waits for the running compaction to stop. Queued ranges are left to RocksDB's automatic compaction. */
     public void stop() {
         synchronized (this) {
             stopped = true;
@@ -92,7 +92,7 @@ public final class Reclaimer {
             try {
                 thread.awaitTermination(1, TimeUnit.MINUTES);
             } catch (InterruptedException e) {
-                // RocksDB must not be closed under the thread, so the interrupt has to wait.
+                // Defer the interrupt: RocksDB must not be closed while the thread is using it.
                 interrupted = true;
             }
         }

@@ -21,8 +21,8 @@ public interface ReplicaStore {
     ApplyStateRecord applyState();
 
     /**
-     * A live view of the rows, for the primary's evaluation. Only for the thread that applies, and only until a snapshot
-     * is installed.
+     * A live view of the rows, for the primary's evaluation. Only for the thread that applies, and only until a
+     * snapshot is installed.
      */
     RowReader rows();
 
@@ -48,8 +48,7 @@ public interface ReplicaStore {
     void leave();
 
     /**
-     * Serves gets as of one point in time, in their order. Values that expired at or before {@code nowMillis} are
-     * absent.
+     * Serves gets as of one point in time, in order. Values that expired at or before {@code nowMillis} are absent.
      *
      * @throws StoreException if a value is corrupt
      */
@@ -64,7 +63,7 @@ public interface ReplicaStore {
      * Estimates how many keys there are in a span, and how large they and their values are, without the fields of
      * hashes.
      *
-     * @param nowMillis keys that expired at or before this time are left out if all keys are counted
+     * @param nowMillis keys that expired at or before this time are omitted if all keys are counted
      * @return exact up to 10,000 keys. Above that, the error is mostly below a third if sizes are similar everywhere.
      *     Overwritten or removed rows count until they are compacted
      */
@@ -78,13 +77,13 @@ public interface ReplicaStore {
 
     /**
      * The next time when a key may expire, by the expiry index. It may be too early. Empty if no key will expire.
-     * Cheap, except for the first call after an opening, a snapshot, or the removal or renewal of a key that expires.
+     * Cheap, except for the first call after opening the store, a snapshot, or the removal or renewal of a key that
+     * expires.
      */
     OptionalLong nextExpiryMillis();
 
     /**
-     * Begins a staging area next to the live data, to which a view is copied. There is only one: a new one discards the
-     * previous one.
+     * Creates a staging area for an incoming snapshot, next to the live data. Any previous staging area is discarded.
      */
     Staging stage();
 
@@ -94,9 +93,9 @@ public interface ReplicaStore {
         ApplyStateRecord applyState();
 
         /**
-         * Reads keys in their order, with their values.
+         * Reads keys in order, with their values.
          *
-         * @param after begin after this key; null: begin with the span
+         * @param after start after this key; null to start with the span
          * @param wanted keys for which this is false are skipped
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size of keys and values; at least one row is returned, however large
@@ -113,9 +112,9 @@ public interface ReplicaStore {
                 long nowMillis);
 
         /**
-         * Reads all fields of hashes, then all keys, each in their order. Expired ones are included.
+         * Reads all fields of hashes, then all keys, each in order. Expired ones are included.
          *
-         * @param after the {@code next} of the previous page; null: begin with the first row
+         * @param after the {@code next} of the previous page; null to start with the first row
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size; at least one row is returned, however large
          */
@@ -124,8 +123,8 @@ public interface ReplicaStore {
         /**
          * Reads all rows, of every kind, for a snapshot transfer.
          *
-         * @param afterRow null: begin with the first row; otherwise the {@link Chunk#lastRow()} of the previous chunk.
-         *     The same argument gives the same chunk again, so that an interrupted transfer can continue
+         * @param afterRow null to start with the first row; otherwise the {@link Chunk#lastRow()} of the previous
+         *     chunk. The same argument gives the same chunk again, so that an interrupted transfer can continue
          * @param maxBytes approximate maximum size; at least one row is returned, however large
          */
         Chunk next(byte[] afterRow, int maxBytes);
@@ -181,7 +180,7 @@ public interface ReplicaStore {
         void write(Chunk chunk);
 
         /**
-         * Replaces the live data with the staged rows, all or nothing. They are on disk when this returns.
+         * Atomically replaces the live data with the staged rows. They are durable on return.
          *
          * @param applyState the complete apply state of the snapshot; only its generation is ignored
          * @throws IllegalStateException if the last chunk was not written, or the staging has ended

@@ -15,8 +15,8 @@ public final class RocksOptions {
     /**
      * Creates options, which the caller must close.
      *
-     * @param prefixBytes the length of the key prefix that neighbouring rows share. RocksDB remembers where in memory
-     *     it has inserted the last row of each prefix, and begins its search for the next one there
+     * @param prefixBytes the length of the key prefix that adjacent rows share. RocksDB keeps a memtable insert hint
+     *     for each prefix
      */
     public static Options create(int prefixBytes) {
         // The Java API has no setter for this option. With removed ranges, it needs RocksDB 9.2 or newer.

@@ -27,8 +27,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The rows of one replica in RocksDB. The apply state ({@code ApplyStateRecord}) holds the applied index and the generation
- * of the valid rows. It is written in the same write batch as the data. A snapshot is written under the next
+ * The rows of one replica in RocksDB. The apply state ({@code ApplyStateRecord}) holds the applied index and the
+ * generation of the valid rows. It is written in the same write batch as the data. A snapshot is written under the next
  * generation, and becomes valid when one write batch changes the apply state.
  *
  * <p>One thread applies entries and stages snapshots, any thread reads. Only {@link Snapshot#install} and {@link #drop}
@@ -52,7 +52,7 @@ final class RocksReplica implements ReplicaStore {
     /** Held while the apply state changes, and while a snapshot is staged. */
     private final ReentrantLock applyLock = new ReentrantLock();
 
-    /** Removes the rows that an unfinished snapshot has left. The caller must be inside the {@link CloseGuard}. */
+    /** Deletes any rows left over from an incomplete snapshot. The caller must be inside the {@link CloseGuard}. */
     RocksReplica(PartitionId partition, int dataId, Engine engine, Set<RowSnapshot> openSnapshots)
             throws RocksDBException {
         this.partition = partition;
@@ -79,7 +79,7 @@ final class RocksReplica implements ReplicaStore {
         }
     }
 
-    /** The number with which all of its rows begin. */
+    /** The id that prefixes all of this replica's row keys. */
     int dataId() {
         return dataId;
     }
@@ -261,7 +261,7 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    /** A snapshot that is closed soon. */
+    /** A short-lived snapshot. */
     private RowSnapshot rowSnapshot() throws RocksDBException {
         return new RowSnapshot(engine, dataId, false);
     }
@@ -285,7 +285,7 @@ final class RocksReplica implements ReplicaStore {
         @Override
         public void write(Chunk chunk) {
             var received = Rows.rowsIn(chunk);
-            // Another staging may begin at any time. It must not find rows of this one later.
+            // A new staging area can replace this one at any time. The lock keeps our rows from ending up in it.
             withApplyLock("write a part of a snapshot", () -> {
                 requireCurrent();
                 hasRows = true;
@@ -324,7 +324,7 @@ final class RocksReplica implements ReplicaStore {
                 switchTo(of.toBuilder()
                         .setRecordVersion(Rows.RECORD_VERSION)
                         .setGeneration(old + 1)
-                        // The source may have begun to remove its replica.
+                        // The source may have started removing its replica.
                         .clearLeaving()
                         .build());
                 engine.flush();
@@ -404,7 +404,7 @@ final class RocksReplica implements ReplicaStore {
         }
     }
 
-    /** Runs an action during which nobody can remove the rows. Readers continue. */
+    /** Runs an action while preventing the rows from being removed. Does not block readers. */
     private <T> T changing(String doing, CloseGuard.Action<T> action) {
         return engine.guard().inside(doing, () -> {
             long stamp = rows.readLock();
@@ -417,7 +417,7 @@ final class RocksReplica implements ReplicaStore {
         });
     }
 
-    /** Like {@link #changing}, but nobody else can change the apply state either. */
+    /** Like {@link #changing}, but also excludes concurrent changes to the apply state. */
     private <T> T withApplyLock(String doing, CloseGuard.Action<T> action) {
         return changing(doing, () -> {
             applyLock.lock();

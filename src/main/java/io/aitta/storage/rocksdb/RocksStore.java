@@ -13,8 +13,8 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The {@link Store} on RocksDB. This class knows the replicas, and the number with which the rows of each begin
- * ({@link RowKeys}). {@link RocksReplica} knows the rows, {@link Engine} knows RocksDB.
+ * The RocksDB implementation of {@link Store}. This class tracks the replicas and their data ids ({@link RowKeys}).
+ * {@link RocksReplica} manages the rows, and {@link Engine} wraps RocksDB.
  *
  * <p>Memory: at most the two sizes given to {@link #open}, and the sessions of the partitions written to.
  */
@@ -36,7 +36,7 @@ public final class RocksStore implements Store {
      *
      * @param blockCacheBytes memory for blocks that were read, above 0
      * @param writeBufferBytes memory for writes that are not flushed yet, above 0
-     * @param corruption receives the corrupt data that any later call finds
+     * @param corruption notified if a later call detects corruption
      * @throws StoreException if the directory cannot be used, is in use, or holds a corrupt store
      */
     public static RocksStore open(Path directory, long blockCacheBytes, long writeBufferBytes, Corruption corruption) {
@@ -137,7 +137,7 @@ public final class RocksStore implements Store {
         if (existing == null) {
             return;
         }
-        // The store's own lock would stop new replicas until the flush has completed.
+        // Lock only the replica. The store's lock would block the creation of replicas during the flush.
         synchronized (existing) {
             if (!existing.isDropped()) {
                 drop(partition, existing);

@@ -14,9 +14,7 @@ import java.util.ArrayList;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
-/**
- * The rows of a replica as of one point in time: keys and values for scans, and all rows to send them to another node.
- */
+/** A point-in-time view of a replica, used for scans and snapshot transfers. */
 final class RocksView implements ReplicaStore.View {
     /** The maximum number of rows that one call of a scan skips. */
     static final int PASSED_OVER = 10_000;
@@ -69,7 +67,7 @@ final class RocksView implements ReplicaStore.View {
                     return new ReplicaStore.Page(rows, last);
                 }
                 last = key;
-                // The value of another key was read from disk too, but need not be copied.
+                // The value of a filtered-out key still counts as read, but need not be copied.
                 var row = wanted.test(key) ? snapshot.value() : null;
                 readBytes += row == null ? snapshot.valueLength() : row.length;
                 var value = row == null ? null : value(row, keysOnly);
@@ -133,7 +131,7 @@ final class RocksView implements ReplicaStore.View {
                 var key = snapshot.typedRow();
                 var row = snapshot.value();
                 bytes += key.size() + row.length;
-                // A large row is sent alone, because it just fits into a message.
+                // A large row is sent alone, because it may only just fit into a message.
                 if (!chunk.isEmpty() && bytes > maxBytes) {
                     break;
                 }

@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The keys of RocksDB's one key space. Each partition has a number, its <em>data id</em>, and all of its rows begin
+ * The keys of RocksDB's one key space. Each partition has a number, its <em>data id</em>, and all of its rows start
  * with it:
  * <pre>
  *   0 0                                  the format of this key space
@@ -82,7 +82,7 @@ final class RowKeys {
         return join(generationStart(dataId, generation), RowLayout.valuesEnd(span));
     }
 
-    /** The time with which the rest of a row key begins. */
+    /** The timestamp at the start of the remaining row key. */
     static long leadingLong(ByteString row) {
         if (row.size() < Long.BYTES) {
             throw StoreException.corrupt("a row that should begin with a number of eight bytes is shorter");
@@ -90,7 +90,7 @@ final class RowKeys {
         return row.asReadOnlyByteBuffer().getLong();
     }
 
-    /** The first key after this one: it has a zero byte more. */
+    /** The immediate successor of a key: the key followed by a zero byte. */
     static ByteString after(ByteString key) {
         return key.concat(ByteString.copyFrom(new byte[1]));
     }

@@ -48,7 +48,7 @@ final class RowSnapshot implements AutoCloseable {
         return applyState;
     }
 
-    /** Moves to the first row that is not before {@code row}, which begins with the row's type. */
+    /** Moves to the first row that is not before {@code row}, which starts with the row's type. */
     void seek(byte[] row) {
         requireOpen();
         rows.seek(RowKeys.join(generation, row));
@@ -78,9 +78,9 @@ final class RowSnapshot implements AutoCloseable {
     }
 
     /**
-     * Whether there is a row here.
+     * Whether the iterator is positioned at a row.
      *
-     * @throws RocksDBException if the disk fails, because an iterator that failed looks like one at its end
+     * @throws RocksDBException if the disk fails, because a failed iterator would otherwise look exhausted
      */
     boolean isAtRow() throws RocksDBException {
         if (!rows.isValid()) {
@@ -91,17 +91,17 @@ final class RowSnapshot implements AutoCloseable {
                 && Arrays.equals(key, 0, generation.length, generation, 0, generation.length);
     }
 
-    /** Whether there is a row of this type here. */
+    /** Whether the iterator is positioned at a row of this type. */
     boolean isAt(byte type) throws RocksDBException {
         return isAtRow() && key[generation.length] == type;
     }
 
-    /** Type and key of the row here. */
+    /** The type and key of the current row. */
     ByteString typedRow() {
         return ByteString.copyFrom(key(), generation.length, key().length - generation.length);
     }
 
-    /** The key of the row here, without its type. */
+    /** The key of the current row, without its type. */
     ByteString row() {
         return ByteString.copyFrom(key(), generation.length + 1, key().length - generation.length - 1);
     }

@@ -33,15 +33,17 @@ public interface Store extends AutoCloseable {
     long sizeBytes();
 
     /**
-     * How far flushes and compactions are behind: from 0, if they keep up, to 1. The store does not delay writes in this
-     * range, so the caller has to. Cheap.
+     * How far flushes and compactions are behind: from 0, if they keep up, to 1. The store does not delay writes in
+     * this range, so the caller has to. Cheap.
      */
     double backlog();
 
-    /** The store's present metrics. Cheap. */
+    /** The store's current metrics. Cheap. */
     StoreStatistics statistics();
 
-    /** The approximate size of each existing replica in bytes, on disk and in memory. Not for every request. */
+    /**
+     * The approximate size of each existing replica in bytes, on disk and in memory. Too expensive to call per request.
+     */
     Map<PartitionId, Long> replicaBytes();
 
     /** Waits for readers, flushes and closes. Idempotent. */

@@ -4,7 +4,7 @@ import com.sun.management.OperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
 
 /**
- * The store's default share of a machine, or of a container with limits.
+ * Default store sizes, derived from the resources of the machine or container.
  *
  * @param memoryBytes all memory, the heap included
  */

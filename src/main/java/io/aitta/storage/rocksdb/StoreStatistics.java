@@ -1,7 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 /**
- * Metrics of a store. Totals count from its opening.
+ * Store metrics. Totals are cumulative since the store was opened.
  *
  * @param diskBytes size of its files
  * @param memoryBytes bytes written and not flushed

@@ -40,7 +40,7 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
             } else if (name.equals("grpc-encoding") && !header.value().equals("identity")) {
                 throw ApiException.of(
                         ErrorReason.COMPRESSION_UNSUPPORTED,
-                        "messages compressed with '" + SafeText.shortened(header.value())
+                        "messages compressed with '" + TextSanitizer.shortened(header.value())
                                 + "' are not supported; send them with grpc-encoding identity");
             }
         }
@@ -95,7 +95,7 @@ public record Call(long deadlineNanos, RequestContext context, Reservation memor
         return ApiException.inField(
                 ErrorReason.BAD_DEADLINE,
                 "grpc-timeout",
-                "grpc-timeout '" + SafeText.shortened(timeout)
+                "grpc-timeout '" + TextSanitizer.shortened(timeout)
                         + "' is not 1 to 8 digits and a unit of H, M, S, m, u or n, such as 500m");
     }
 }

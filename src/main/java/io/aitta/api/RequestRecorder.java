@@ -94,9 +94,9 @@ public final class RequestRecorder {
         return new SlowRequest(
                 System.currentTimeMillis(),
                 context.operation.name(),
-                SafeText.shortened(context.table()),
+                TextSanitizer.shortened(context.table()),
                 context.partition() == null ? -1 : context.partition().partition(),
-                context.key().map(SafeText::escaped).orElse(""),
+                context.key().map(TextSanitizer::escaped).orElse(""),
                 nanos,
                 outcome,
                 context.stages(),

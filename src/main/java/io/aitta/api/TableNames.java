@@ -37,13 +37,13 @@ public final class TableNames {
                     "this node is starting and does not know the tables yet; try again, or ask another node");
         }
         var names = topology.getTablesList().stream().map(Table::getName).toList();
-        String hint = SafeText.known(names, "tables", TABLES_SHOWN);
+        String hint = TextSanitizer.known(names, "tables", TABLES_SHOWN);
         return ApiException.of(ErrorReason.TABLE_NOT_FOUND, "there is no table '" + name + "'; " + hint)
                 .with("table", name);
     }
 
     public static ApiException illegal(String name) {
-        String named = name.isEmpty() ? "no table is named" : "'" + SafeText.shortened(name) + "' is not a table name";
+        String named = name.isEmpty() ? "no table is named" : "'" + TextSanitizer.shortened(name) + "' is not a table name";
         return ApiException.inField(
                 ErrorReason.BAD_TABLE_NAME,
                 "table",

@@ -28,7 +28,7 @@ import io.aitta.node.config.HealthSettings;
 import io.aitta.node.config.Settings;
 import io.aitta.node.config.SettingsReport;
 import io.aitta.node.health.ArteryConnections;
-import io.aitta.node.health.ClusterWatch;
+import io.aitta.node.health.ClusterEventListener;
 import io.aitta.node.health.Fault;
 import io.aitta.node.health.FsyncProbe;
 import io.aitta.node.health.HealthMonitor;
@@ -50,7 +50,7 @@ import io.aitta.partition.agent.NodeAgent;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.Checkpointer;
-import io.aitta.partition.replica.EssentialActors;
+import io.aitta.partition.replica.CriticalActors;
 import io.aitta.partition.replica.ExpirySweeper;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
@@ -280,7 +280,7 @@ final class Node implements AutoCloseable {
         var bulkReads = new BulkReads(replicas, ScanSettings.read(settings), system);
         var router = new PartitionRouter(self, replicas, placements, entities, bulkReads, calls);
         var messages = opened(new TopologyMessageCache(view, monitor, addresses.forgotten()));
-        router.setResponseHandler(EssentialActors.start(
+        router.setResponseHandler(CriticalActors.start(
                 system,
                 router.behavior(),
                 "partition-router",
@@ -376,7 +376,7 @@ final class Node implements AutoCloseable {
         var logLevels = new LogLevels();
         var clients = NodeSystem.startForClients(settings.config());
         opened(() -> NodeSystem.stop(clients));
-        EssentialActors.watchSystem(system, clients);
+        CriticalActors.watchSystem(system, clients);
         var grpc = await(GrpcServer.open(
                 clients,
                 settings.node().host(),
@@ -511,7 +511,7 @@ final class Node implements AutoCloseable {
 
     private void handleFaults(HealthSettings limits) {
         var client = orchestrator.join();
-        EssentialActors.start(
+        CriticalActors.start(
                 system,
                 Downing.create(monitor, view::current, client::isAwaited, limits.removeAfter()),
                 "aitta-downing",
@@ -591,7 +591,7 @@ final class Node implements AutoCloseable {
                 new HealthMonitor.Disks(replicas.stalls()::fault, probe::millis, limits.slowFsync()),
                 new ArteryConnections(system)::reopen,
                 System::nanoTime);
-        EssentialActors.start(system, ClusterWatch.create(started), "aitta-cluster-watch", Props.empty());
+        CriticalActors.start(system, ClusterEventListener.create(started), "aitta-cluster-watch", Props.empty());
         return started;
     }
 
@@ -615,7 +615,7 @@ final class Node implements AutoCloseable {
     private <T> ActorRef<T> spawn(Behavior<T> behavior, String name) {
         String dispatcher =
                 name.equals(ClusterJoiner.NAME) ? "pekko.actor.default-dispatcher" : ReplicaContext.BULK_DISPATCHER;
-        return EssentialActors.watched(
+        return CriticalActors.watched(
                 system,
                 Adapter.spawn(
                         system.classicSystem(), behavior, name, Props.empty().withDispatcherFromConfig(dispatcher)));
@@ -720,7 +720,7 @@ final class Node implements AutoCloseable {
 
     private End exitReason() {
         var reason = CoordinatedShutdown.get(system).getShutdownReason();
-        return ending == REMOVED && reason.orElse(null) instanceof EssentialActors.Failed failed
+        return ending == REMOVED && reason.orElse(null) instanceof CriticalActors.Failed failed
                 ? new End.Restart("its actor " + failed.actor() + " has failed; the log shows the error")
                 : ending;
     }

@@ -2,7 +2,7 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.node.metrics.NodeStatistics.Holdings;
+import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.LocalReplica;
@@ -37,7 +37,7 @@ final class SampledMeters {
     private static final Logger LOG = LoggerFactory.getLogger(SampledMeters.class);
     private static final String OTHER = "(other)";
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final Holdings NOTHING = new Holdings(Map.of(), 0, 0, 0);
+    private static final ResourceUsage NOTHING = new ResourceUsage(Map.of(), 0, 0, 0);
 
     /** @param journalBytes gives the size of the journal on disk */
     record Sources(
@@ -46,7 +46,7 @@ final class SampledMeters {
             NodeAgents agents,
             Store store,
             Supplier<CompletionStage<Long>> journalBytes,
-            Supplier<Holdings> holdings) {}
+            Supplier<ResourceUsage> holdings) {}
 
     private final MeterRegistry registry;
     private final Sources sources;
@@ -55,7 +55,7 @@ final class SampledMeters {
     private final MultiGauge lag;
     private final MultiGauge tableBytes;
     private volatile StoreStatistics store = new StoreStatistics(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
-    private volatile Holdings holdings = NOTHING;
+    private volatile ResourceUsage holdings = NOTHING;
     private volatile long journalBytes;
 
     /** @param mostPartitions the maximum number of partitions with labels of their own */

@@ -1,7 +1,7 @@
 package io.aitta.node;
 
 import io.aitta.api.AdmissionControl;
-import io.aitta.node.metrics.NodeStatistics.Holdings;
+import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import java.io.IOException;
@@ -18,11 +18,11 @@ import org.slf4j.LoggerFactory;
  * Measures the data and the free disk space of a node. Values that cannot be read are reported as 0, and the reason is
  * logged. Thread-safe.
  */
-record StorageGauges(Store store, Path directory, AdmissionControl admission) implements Supplier<Holdings> {
+record StorageGauges(Store store, Path directory, AdmissionControl admission) implements Supplier<ResourceUsage> {
     private static final Logger LOG = LoggerFactory.getLogger(StorageGauges.class);
 
     @Override
-    public Holdings get() {
+    public ResourceUsage get() {
         long all = 0;
         long free = 0;
         try {
@@ -32,7 +32,7 @@ record StorageGauges(Store store, Path directory, AdmissionControl admission) im
         } catch (IOException failure) {
             LOG.warn("Cannot read the free disk space of {}", directory, failure);
         }
-        return new Holdings(storeBytes(), all, free, admission.requests());
+        return new ResourceUsage(storeBytes(), all, free, admission.requests());
     }
 
     private Map<String, Long> storeBytes() {

@@ -2,7 +2,7 @@ package io.aitta.api.admin;
 
 import com.google.rpc.Code;
 import io.aitta.api.ApiException;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.api.TableNames;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.NodeInfo;
@@ -96,10 +96,10 @@ final class AdminValidator {
     }
 
     static ApiException noSuchNode(Topology topology, String field, String id) {
-        String named = id.isEmpty() ? "no node is named" : "there is no node '" + SafeText.shortened(id) + "'";
+        String named = id.isEmpty() ? "no node is named" : "there is no node '" + TextSanitizer.shortened(id) + "'";
         var names = topology.getNodesList().stream().map(Node::getId).toList();
         return ApiException.inField(
-                ErrorReason.NODE_NOT_FOUND, field, named + "; " + SafeText.known(names, "nodes", NODES_SHOWN));
+                ErrorReason.NODE_NOT_FOUND, field, named + "; " + TextSanitizer.known(names, "nodes", NODES_SHOWN));
     }
 
     static void replicas(String field, int count, int least) {
@@ -128,7 +128,7 @@ final class AdminValidator {
             throw ApiException.inField(
                     ErrorReason.BAD_ZONE,
                     "zone",
-                    (zone.isEmpty() ? "no zone is named" : "'" + SafeText.shortened(zone) + "' is not a zone name")
+                    (zone.isEmpty() ? "no zone is named" : "'" + TextSanitizer.shortened(zone) + "' is not a zone name")
                             + "; a name has 1 to 64 letters, digits, '-', '_' and '.'");
         }
     }

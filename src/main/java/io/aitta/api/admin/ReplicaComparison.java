@@ -1,7 +1,7 @@
 package io.aitta.api.admin;
 
 import io.aitta.api.Call;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.singleton.TopologyView;
@@ -55,7 +55,7 @@ record ReplicaComparison(
         if (!begun.isEmpty() && !COMPARISON.matcher(begun).matches()) {
             throw AdminValidator.badOption(
                     "comparison",
-                    "'" + SafeText.shortened(begun)
+                    "'" + TextSanitizer.shortened(begun)
                             + "' is not a comparison; send the value of an earlier response, or none to start one");
         }
         var partition = AdminValidator.partition(view.current(), request.getTable(), request.getPartition());

@@ -3,7 +3,7 @@ package io.aitta.api.grpc;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.Authorizer;
@@ -37,11 +37,11 @@ final class GrpcAuthorizer {
      * @param permission the permission that the called method needs
      * @throws ApiException if the caller is unknown and the method requires authentication
      */
-    Rights authenticate(RpcPermission permission, HttpRequest request) {
+    CallerPermissions authenticate(RpcPermission permission, HttpRequest request) {
         if (permission.isOpen()) {
-            return new Rights(permission, null, "");
+            return new CallerPermissions(permission, null, "");
         }
-        return new Rights(permission, caller(request, permission.name()), AuditLog.from(request));
+        return new CallerPermissions(permission, caller(request, permission.name()), AuditLog.from(request));
     }
 
     /**
@@ -77,7 +77,7 @@ final class GrpcAuthorizer {
         if (waitMillis > 0) {
             throw ApiException.of(
                             ErrorReason.QUOTA_EXCEEDED,
-                            "requests to the table '" + SafeText.shortened(table)
+                            "requests to the table '" + TextSanitizer.shortened(table)
                                     + "' exceed its quota per second; try again later")
                     .withRetryMillis(waitMillis);
         }
@@ -98,14 +98,14 @@ final class GrpcAuthorizer {
     }
 
     /** The identity and permissions of the caller of one call or streaming session. Thread-safe. */
-    final class Rights {
+    final class CallerPermissions {
         private final RpcPermission permission;
         /** Null if no authentication is required. */
         private final Principal caller;
 
         private final String from;
 
-        private Rights(RpcPermission permission, Principal caller, String from) {
+        private CallerPermissions(RpcPermission permission, Principal caller, String from) {
             this.permission = permission;
             this.caller = caller;
             this.from = from;

@@ -2,7 +2,7 @@ package io.aitta.api.grpc;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;
@@ -241,7 +241,7 @@ final class Http2Guard extends GraphStage<BidiShape<ByteString, ByteString, Byte
                 heldBack = heldBack.concat(frame);
                 tryPull(fromEngine);
             } else if (state == State.OPEN && Http2Frames.isConnectionError(frame)) {
-                String reason = SafeText.shortened(Http2Frames.reason(frame));
+                String reason = TextSanitizer.shortened(Http2Frames.reason(frame));
                 close(frame, ("HTTP/2 error " + Http2Frames.errorCode(frame) + " " + reason).strip());
             } else if (state == State.OPEN && Http2Frames.isFlowControlReset(frame)) {
                 // After this reset the engine keeps the stream's unsent response, which would no longer be charged.

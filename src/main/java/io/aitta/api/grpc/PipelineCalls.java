@@ -101,7 +101,7 @@ final class PipelineCalls {
      * @param rights the rights of the caller
      * @param account the connection's account; once it is closed, no more reads start
      */
-    void begin(List<PipelineStage.OpenedCall> calls, GrpcAuthorizer.Rights rights, Account account) {
+    void begin(List<PipelineStage.OpenedCall> calls, GrpcAuthorizer.CallerPermissions rights, Account account) {
         long now = System.nanoTime();
         var batch = new ReadBatch(partitions, account.reserve());
         for (var opened : calls) {
@@ -124,7 +124,7 @@ final class PipelineCalls {
             PipelineCall message,
             Call call,
             PendingCall open,
-            GrpcAuthorizer.Rights rights,
+            GrpcAuthorizer.CallerPermissions rights,
             Account account,
             ReadBatch batch) {
         Method method = methods.get(message.getRequestCase());

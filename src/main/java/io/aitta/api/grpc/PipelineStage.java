@@ -52,7 +52,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
     private final PipelineCalls calls;
     private final AdmissionControl admission;
     private final Account account;
-    private final GrpcAuthorizer.Rights rights;
+    private final GrpcAuthorizer.CallerPermissions rights;
     private final RequestIds origin;
 
     /**
@@ -64,7 +64,7 @@ final class PipelineStage extends GraphStage<FlowShape<byte[], PipelineResponse>
             PipelineCalls calls,
             AdmissionControl admission,
             Account account,
-            GrpcAuthorizer.Rights rights,
+            GrpcAuthorizer.CallerPermissions rights,
             RequestIds origin) {
         this.calls = calls;
         this.rights = rights;

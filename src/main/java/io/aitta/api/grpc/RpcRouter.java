@@ -7,7 +7,7 @@ import io.aitta.api.Call;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.node.config.GrpcSettings;
 import io.aitta.node.metrics.RequestMetrics;
 import io.aitta.proto.v1.ErrorReason;
@@ -112,10 +112,10 @@ final class RpcRouter {
         Rpc rpc = methods.get(path);
         var context = newContext(rpc == null ? unknownOperation : rpc.operation, request);
         if (rpc == null) {
-            String message = "there is no method " + SafeText.shortened(path) + " here; server reflection lists all";
+            String message = "there is no method " + TextSanitizer.shortened(path) + " here; server reflection lists all";
             return reject(request, errorResponse(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
         }
-        GrpcAuthorizer.Rights rights;
+        GrpcAuthorizer.CallerPermissions rights;
         Call call;
         AdmissionControl.Ticket ticket;
         try {
@@ -159,7 +159,7 @@ final class RpcRouter {
     CompletionStage<HttpResponse> authenticateAndHandle(
             HttpRequest request, Http2Streams.Stream stream, Http2Listener.Handler handler) throws Exception {
         try {
-            authorizer.caller(request, SafeText.shortened(request.getUri().getPathString()));
+            authorizer.caller(request, TextSanitizer.shortened(request.getUri().getPathString()));
         } catch (ApiException rejection) {
             return reject(request, errorResponse(newContext(unknownOperation, request), rejection));
         }
@@ -168,7 +168,7 @@ final class RpcRouter {
 
     /** Serves a session. It has no deadline and does not count as a request; its calls are counted individually. */
     private HttpResponse serveSession(
-            HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, RequestIds origin) {
+            HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, RequestIds origin) {
         stream.memory().add(STREAM_BYTES);
         Source<byte[], NotUsed> messages = request.entity()
                 .getDataBytes()
@@ -184,7 +184,7 @@ final class RpcRouter {
     }
 
     private CompletionStage<HttpResponse> serveSingleRequest(
-            Rpc rpc, HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
+            Rpc rpc, HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
         CompletionStage<HttpResponse> response;
         if (request.entity() instanceof HttpEntity.Strict strict) {
             response = decodeAndDispatch(rpc, strict.getData(), stream, rights, call);
@@ -211,7 +211,7 @@ final class RpcRouter {
     }
 
     private CompletionStage<HttpResponse> decodeAndDispatch(
-            Rpc rpc, ByteString frame, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
+            Rpc rpc, ByteString frame, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
         try {
             call.memory().admit(frame.size());
             Message message = rpc.decode(
@@ -224,7 +224,7 @@ final class RpcRouter {
     }
 
     private CompletionStage<HttpResponse> dispatch(
-            Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
+            Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
         call.context().setTable(rpc.tableOf(message));
         rights.admit(rpc.permission, message);
         call.requireNotExpired();
@@ -261,7 +261,7 @@ final class RpcRouter {
 
     /** Serves a streaming response. It is counted as open only once it starts, because some streams never do. */
     private HttpResponse serveStream(
-            Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.Rights rights, Call call) {
+            Rpc rpc, Message message, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
         // The request is kept for the whole stream.
         stream.memory().add(STREAM_BYTES + call.memory().bytes());
         return streamingResponse(
@@ -270,7 +270,7 @@ final class RpcRouter {
                 stream);
     }
 
-    private Source<Message, NotUsed> admitAndCall(Rpc rpc, Message message, GrpcAuthorizer.Rights rights, Call call) {
+    private Source<Message, NotUsed> admitAndCall(Rpc rpc, Message message, GrpcAuthorizer.CallerPermissions rights, Call call) {
         AdmissionControl.Ticket ticket;
         try {
             ticket = admission.stream();

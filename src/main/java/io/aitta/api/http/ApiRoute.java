@@ -29,7 +29,7 @@ import java.util.stream.Stream;
  * @param table the field of the request that names a table, for which the caller needs the permission; empty if none
  */
 public record ApiRoute(
-        MethodDescriptor rpc, Method method, String path, HttpGuard.Need need, String table, Calls calls) {
+        MethodDescriptor rpc, Method method, String path, HttpGuard.RequiredPermission need, String table, Calls calls) {
     private static final Pattern VARIABLE = Pattern.compile("\\{([a-z_]+)}");
     private static final String KEY = "{key}";
     private static final ByteString SLASH = ByteString.copyFromUtf8("/");
@@ -92,16 +92,16 @@ public record ApiRoute(
                 };
         var need =
                 switch (access.getRole()) {
-                    case ROLE_ANY_TOKEN -> HttpGuard.Need.READ;
-                    case ROLE_READ_ONLY -> HttpGuard.Need.READ_DATA;
-                    case ROLE_READ_WRITE -> HttpGuard.Need.WRITE_DATA;
-                    default -> HttpGuard.Need.READ_AS_ADMIN;
+                    case ROLE_ANY_TOKEN -> HttpGuard.RequiredPermission.READ;
+                    case ROLE_READ_ONLY -> HttpGuard.RequiredPermission.READ_DATA;
+                    case ROLE_READ_WRITE -> HttpGuard.RequiredPermission.WRITE_DATA;
+                    default -> HttpGuard.RequiredPermission.READ_AS_ADMIN;
                 };
         return new ApiRoute(
                 rpc,
                 method,
                 path.substring(ApiServer.PREFIX.length()).replace("{key=**}", KEY),
-                method == Method.GET || need == HttpGuard.Need.WRITE_DATA ? need : HttpGuard.Need.CHANGE,
+                method == Method.GET || need == HttpGuard.RequiredPermission.WRITE_DATA ? need : HttpGuard.RequiredPermission.CHANGE,
                 access.getTable(),
                 calls);
     }

@@ -12,7 +12,7 @@ import io.aitta.api.Call;
 import io.aitta.api.RequestContext;
 import io.aitta.api.RequestIds;
 import io.aitta.api.RequestRecorder;
-import io.aitta.api.http.HttpGuard.Need;
+import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.node.metrics.RequestMetrics;
 import io.aitta.node.metrics.RequestMetrics.Kind;
@@ -115,7 +115,7 @@ final class ApiServer {
                         ApiRoute::name,
                         route -> recorder.operation(
                                 "http_" + route.name().toLowerCase(Locale.ROOT),
-                                route.need() == Need.WRITE_DATA ? Kind.WRITE : Kind.READ)));
+                                route.need() == RequiredPermission.WRITE_DATA ? Kind.WRITE : Kind.READ)));
     }
 
     static boolean isForApi(HttpRequest request) {
@@ -127,7 +127,7 @@ final class ApiServer {
     Wanted wanted(HttpRequest request) {
         return routeOf(request)
                 .map(found -> new Wanted(found.route.need(), found.route.name(), table(found, request)))
-                .orElseGet(() -> new Wanted(Need.READ, request.getUri().path(), Optional.empty()));
+                .orElseGet(() -> new Wanted(RequiredPermission.READ, request.getUri().path(), Optional.empty()));
     }
 
     private static Optional<String> table(Found found, HttpRequest request) {

@@ -10,7 +10,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  */
 public interface HttpGuard {
     /** The permission that a request needs. */
-    enum Need {
+    enum RequiredPermission {
         /** No permission: health checks, and pages without data. */
         NOTHING,
         /** Read the cluster's state: topology, settings, metrics. */
@@ -31,7 +31,7 @@ public interface HttpGuard {
      * @param action its name in the audit log, such as {@code DrainNode}; a path if there is no such name
      * @param table the table that the request is about; empty if there is none
      */
-    record Wanted(Need need, String action, Optional<String> table) {}
+    record Wanted(RequiredPermission need, String action, Optional<String> table) {}
 
     /**
      * The authorization decision for a request.

@@ -4,7 +4,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.RequestRecorder;
-import io.aitta.api.http.HttpGuard.Need;
+import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.api.http.HttpGuard.Verdict;
 import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.node.config.BindFailures;
@@ -54,7 +54,7 @@ public final class HttpServer {
     private static final String OPEN_BELOW = "/" + DashboardRoutes.PARTS + "/";
 
     /** The kinds of request that are not allowed cross-site. */
-    private static final Set<Need> SAME_ORIGIN_ONLY = Set.of(Need.READ_DATA, Need.WRITE_DATA, Need.CHANGE);
+    private static final Set<RequiredPermission> SAME_ORIGIN_ONLY = Set.of(RequiredPermission.READ_DATA, RequiredPermission.WRITE_DATA, RequiredPermission.CHANGE);
 
     private static final String DISPATCHER = "aitta.admin-dispatcher";
 
@@ -170,7 +170,7 @@ public final class HttpServer {
                     ? api.handle(request)
                     : routes.apply(request).thenApply(HttpServer::ofPage);
             return reply.thenApply(responded -> {
-                if (wanted.need() == Need.CHANGE) {
+                if (wanted.need() == RequiredPermission.CHANGE) {
                     services.audit()
                             .requested(
                                     verdict.who(),
@@ -218,7 +218,7 @@ public final class HttpServer {
         boolean isRequest =
                 request.method().equals(HttpMethods.GET) || request.method().equals(HttpMethods.HEAD);
         boolean isOpen = OPEN.contains(path) || path.startsWith(OPEN_BELOW);
-        Need need = !isRequest ? Need.CHANGE : isOpen ? Need.NOTHING : Need.READ;
+        RequiredPermission need = !isRequest ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
         return new Wanted(need, path, Optional.empty());
     }
 

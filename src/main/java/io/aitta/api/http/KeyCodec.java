@@ -3,7 +3,7 @@ package io.aitta.api.http;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.api.http.ApiRoute.Method;
 import io.aitta.common.DurationText;
 import io.aitta.proto.v1.Condition;
@@ -107,7 +107,7 @@ final class KeyCodec {
                 .collect(Collectors.toList());
         if (!known.contains(name)) {
             known.add(ApiServer.TIMEOUT);
-            String shown = SafeText.shortened(name);
+            String shown = TextSanitizer.shortened(name);
             throw ApiException.inField(
                     ErrorReason.BAD_FIELD,
                     shown,

@@ -1,7 +1,7 @@
 package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.node.security.Authorizer;
 import io.aitta.proto.v1.ErrorReason;
 import java.net.InetAddress;
@@ -34,7 +34,7 @@ public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGua
     }
 
     private Optional<ApiException> rejection(HttpRequest request, Wanted wanted) {
-        if (wanted.need() == Need.NOTHING) {
+        if (wanted.need() == RequiredPermission.NOTHING) {
             return Optional.empty();
         }
         boolean isHere = request.getAttribute(AttributeKeys.remoteAddress)
@@ -53,7 +53,7 @@ public record LoopbackGuard(String ownHost, boolean everyone) implements HttpGua
                 .filter(host -> !isOurs(host))
                 .map(host -> ApiException.of(
                         ErrorReason.HOST_NOT_ALLOWED,
-                        "the host name '" + SafeText.shortened(host)
+                        "the host name '" + TextSanitizer.shortened(host)
                                 + "' is not accepted; use an IP address, localhost or " + ownHost));
     }
 

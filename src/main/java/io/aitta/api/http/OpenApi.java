@@ -74,7 +74,7 @@ final class OpenApi {
     private static ObjectNode health(String name, String summary) {
         var operation = plain(name, summary, "text/plain");
         operation.withObjectProperty("responses").putObject("500").put("description", "No. The body has the reason.");
-        return operation.put("x-aitta-needs", HttpGuard.Need.NOTHING.name());
+        return operation.put("x-aitta-needs", HttpGuard.RequiredPermission.NOTHING.name());
     }
 
     private ObjectNode operation(ApiRoute route) {

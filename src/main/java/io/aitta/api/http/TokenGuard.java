@@ -37,8 +37,8 @@ public final class TokenGuard implements HttpGuard {
 
     @Override
     public Verdict judge(HttpRequest request, Wanted wanted) {
-        if (wanted.need() == Need.NOTHING
-                || wanted.need() == Need.READ
+        if (wanted.need() == RequiredPermission.NOTHING
+                || wanted.need() == RequiredPermission.READ
                         && here.judge(request, wanted).rejection().isEmpty()) {
             return Verdict.admitted(NOBODY_KNOWS);
         }
@@ -54,13 +54,13 @@ public final class TokenGuard implements HttpGuard {
     }
 
     private static void require(Principal caller, Wanted wanted) {
-        if (wanted.need() == Need.READ_AS_ADMIN || wanted.need() == Need.CHANGE) {
+        if (wanted.need() == RequiredPermission.READ_AS_ADMIN || wanted.need() == RequiredPermission.CHANGE) {
             caller.requireEverywhere(Role.ADMIN);
-        } else if (wanted.need() == Need.WRITE_DATA) {
+        } else if (wanted.need() == RequiredPermission.WRITE_DATA) {
             caller.require(Role.READ_WRITE, wanted.table().orElseThrow());
         } else if (wanted.table().isPresent()) {
             caller.require(Role.READ_ONLY, wanted.table().get());
-        } else if (wanted.need() == Need.READ_DATA) {
+        } else if (wanted.need() == RequiredPermission.READ_DATA) {
             caller.requireEverywhere(Role.READ_ONLY);
         } else {
             caller.requireKnown();

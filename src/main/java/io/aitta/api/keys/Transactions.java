@@ -5,7 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Operation;
@@ -120,9 +120,9 @@ public record Transactions(Routing routing, RequestValidator checks) {
         List<String> named = new ArrayList<>();
         for (ByteString key : apart.stream().limit(MAX_KEYS_NAMED).toList()) {
             int partition = table.idOf(key).partition();
-            metadata.put("key_" + named.size(), SafeText.escaped(key));
+            metadata.put("key_" + named.size(), TextSanitizer.escaped(key));
             metadata.put("partition_" + named.size(), Integer.toString(partition));
-            named.add("'" + SafeText.escaped(key) + "' is in partition " + partition);
+            named.add("'" + TextSanitizer.escaped(key) + "' is in partition " + partition);
         }
         int more = apart.size() - named.size();
         String message = "the keys of a transaction must belong to one partition, as keys with the same {tag} do: "

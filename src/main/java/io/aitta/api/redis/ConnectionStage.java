@@ -69,14 +69,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
     private final Inlet<ByteString> in = Inlet.create("ConnectionStage.in");
     private final Outlet<ByteString> out = Outlet.create("ConnectionStage.out");
     private final FlowShape<ByteString, ByteString> shape = FlowShape.of(in, out);
-    private final Dispatch dispatch;
+    private final CommandDispatcher dispatch;
     private final AdmissionControl admission;
     private final Services services;
     private final Client client;
     private final Account account;
 
     /** @param account the connection's account; the stage closes it */
-    ConnectionStage(Dispatch dispatch, Services services, Client client, Account account) {
+    ConnectionStage(CommandDispatcher dispatch, Services services, Client client, Account account) {
         this.account = account;
         this.dispatch = dispatch;
         this.admission = services.node().admission();
@@ -114,7 +114,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         /** Partitions with steps that can start. */
         private final Set<PartitionId> ready = new LinkedHashSet<>();
         /** Commands whose replies have not been written yet, in order. */
-        private final ArrayDeque<CommandRun> runs = new ArrayDeque<>();
+        private final ArrayDeque<PendingCommand> runs = new ArrayDeque<>();
 
         /** Runs a task on the connection's thread, and then resumes the commands that it has unblocked. */
         private final AsyncCallback<Runnable> later = createAsyncCallback(work -> {
@@ -306,7 +306,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                     begin(request);
                 }
             } catch (ProtocolException garbage) {
-                var run = new CommandRun(null, client.protocol, 0);
+                var run = new PendingCommand(null, client.protocol, 0);
                 run.reply = Reply.error("ERR " + garbage.getMessage());
                 runs.add(run);
                 client.isClosing = true;
@@ -346,7 +346,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 account.authenticated();
             }
             // The command itself may have changed the protocol version, which then applies to its reply.
-            var run = new CommandRun(context, client.protocol, bytes);
+            var run = new PendingCommand(context, client.protocol, bytes);
             run.isInFlight = true;
             runs.add(run);
             heldBytes += run.heldBytes;
@@ -357,7 +357,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        private void begin(CommandRun run, Plan plan) {
+        private void begin(PendingCommand run, Plan plan) {
             if (plan instanceof Reply reply) {
                 respond(run, reply);
             } else if (plan instanceof Plan.Keyed keyed) {
@@ -367,7 +367,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        private void begin(CommandRun run, Plan.Keyed plan) {
+        private void begin(PendingCommand run, Plan.Keyed plan) {
             boolean isContinued = run.plan != null;
             run.plan = plan;
             run.outcomeBytes = 0;
@@ -384,7 +384,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        private void begin(CommandRun run, Plan.Alone plan) {
+        private void begin(PendingCommand run, Plan.Alone plan) {
             try {
                 plan.work()
                         .get()
@@ -424,7 +424,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         }
 
         private boolean blocksNextReply(PartitionId partition) {
-            CommandRun first = runs.peek();
+            PendingCommand first = runs.peek();
             return first != null
                     && first.plan != null
                     && first.plan.steps().stream().anyMatch(step -> step.partition.equals(partition));
@@ -479,12 +479,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             charge();
         }
 
-        private void hold(CommandRun run, long bytes) {
+        private void hold(PendingCommand run, long bytes) {
             run.heldBytes += bytes;
             heldBytes += bytes;
         }
 
-        private void finish(CommandRun run) {
+        private void finish(PendingCommand run) {
             try {
                 begin(run, run.plan.next());
             } catch (RuntimeException failure) {
@@ -492,25 +492,25 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        private void respond(CommandRun run, Reply reply) {
+        private void respond(PendingCommand run, Reply reply) {
             responded(run, reply);
             dispatch.recorder.done(run.context);
         }
 
-        private void fail(CommandRun run, Throwable failure) {
+        private void fail(PendingCommand run, Throwable failure) {
             var error = Errors.of(failure);
             responded(run, Reply.error(error.getMessage()));
             dispatch.recorder.failed(run.context, Errors.toApiException(error));
         }
 
-        private void responded(CommandRun run, Reply reply) {
+        private void responded(PendingCommand run, Reply reply) {
             run.reply = reply;
             run.plan = null;
             isAlone = false;
             leave(run);
         }
 
-        private void leave(CommandRun run) {
+        private void leave(PendingCommand run) {
             if (run.isInFlight) {
                 run.isInFlight = false;
                 admission.leave();

@@ -97,7 +97,7 @@ public final class RedisServer {
         var runner = new StepRunner(node.partitions(), (pause, work) -> system.scheduler()
                 .scheduleOnce(pause, work, system.executionContext()));
         var services = new Services(node, new Permissions(protection), clients, new Cursors(), runner);
-        var dispatch = new Dispatch(new CommandTable(), services, new RequestRecorder(node.metrics()));
+        var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
         var connections = KillSwitches.shared("redis-connections");
         var materializer = SystemMaterializer.get(system).materializer();
         List<SocketOption> options = List.of(TcpSO.tcpNoDelay(true), new KeepAlive());
@@ -135,7 +135,7 @@ public final class RedisServer {
     private static void serve(
             IncomingConnection connection,
             int connectionBytes,
-            Dispatch dispatch,
+            CommandDispatcher dispatch,
             Services services,
             SharedKillSwitch connections,
             Materializer materializer) {

@@ -219,7 +219,7 @@ final class RequestReader {
             return Optional.empty();
         }
         int lineEnd = newline > start && buffer[newline - 1] == '\r' ? newline - 1 : newline;
-        var words = InlineWords.split(buffer, start, lineEnd);
+        var words = InlineCommandParser.split(buffer, start, lineEnd);
         start = newline + 1;
         return Optional.of(words);
     }

@@ -39,8 +39,8 @@ final class ScanCommands {
         var options = ScanOptions.read(request, 2, false);
         Object scope = request.table().id(0);
         var from = ScanOptions.from(request, 1, scope);
-        var walk = new KeyWalk(request, options.pattern().orElse(Glob.ALL), from);
-        var left = new AtomicInteger((int) Math.min(KeyWalk.MAX_ROWS, options.count(DEFAULT_PAGE)));
+        var walk = new KeyScanner(request, options.pattern().orElse(Glob.ALL), from);
+        var left = new AtomicInteger((int) Math.min(KeyScanner.MAX_ROWS, options.count(DEFAULT_PAGE)));
         var pages = new AtomicInteger();
         var found = new ArrayList<ByteString>();
         return new Plan.Alone(() -> repeatWhile(
@@ -67,10 +67,10 @@ final class ScanCommands {
 
     static Plan keys(Request request) {
         var pattern = new Glob(request.raw(1));
-        var walk = new KeyWalk(request, pattern, Cursors.Position.START);
+        var walk = new KeyScanner(request, pattern, Cursors.Position.START);
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
-        return new Plan.Alone(() -> repeatWhile(() -> !walk.hasEnded(), () -> walk.next(KeyWalk.MAX_ROWS)
+        return new Plan.Alone(() -> repeatWhile(() -> !walk.hasEnded(), () -> walk.next(KeyScanner.MAX_ROWS)
                         .thenAccept(rows -> {
                             for (Row row : rows) {
                                 if (pattern.isAll() || pattern.matches(row.key().toByteArray())) {
@@ -91,7 +91,7 @@ final class ScanCommands {
         var found = new ArrayList<Row>();
         return new Plan.Alone(() -> repeatWhile(() -> found.isEmpty() && looked.get() < partitions, () -> {
                     int partition = (first + looked.getAndIncrement()) % partitions;
-                    return new KeyWalk(request, Glob.ALL, new Cursors.Position(partition, null, 0))
+                    return new KeyScanner(request, Glob.ALL, new Cursors.Position(partition, null, 0))
                             .next(RANDOM_ROWS)
                             .thenAccept(found::addAll);
                 })

@@ -17,7 +17,7 @@ final class Step {
     final GetOperation read;
 
     /** The command that this step belongs to; set when the command starts. */
-    CommandRun run;
+    PendingCommand run;
 
     /** Null if the step is pending or has failed. */
     Outcome outcome;

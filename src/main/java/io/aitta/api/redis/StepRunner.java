@@ -27,7 +27,7 @@ import java.util.function.BiConsumer;
 /**
  * Runs the steps of one partition, in groups of only reads or only writes. Redis clients do not expect to retry
  * commands after a transient error, so this class retries until the deadline. A write that is sent twice is applied
- * once ({@link WriteStamps}). Thread-safe.
+ * once ({@link WriteSequencer}). Thread-safe.
  */
 final class StepRunner {
     private static final Set<ErrorReason> RETRYABLE = Set.of(
@@ -48,13 +48,13 @@ final class StepRunner {
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
     private final PartitionAccess partitions;
-    private final WriteStamps stamps;
+    private final WriteSequencer stamps;
     private final BiConsumer<Duration, Runnable> later;
 
     /** @param later runs a task after a delay */
     StepRunner(PartitionAccess partitions, BiConsumer<Duration, Runnable> later) {
         this.partitions = partitions;
-        this.stamps = new WriteStamps(partitions::nowMillis);
+        this.stamps = new WriteSequencer(partitions::nowMillis);
         this.later = later;
     }
 
@@ -144,7 +144,7 @@ final class StepRunner {
         /** The pending steps, in order. */
         private List<Step> steps;
 
-        private WriteStamps.Session session;
+        private WriteSequencer.Session session;
         /** The steps' sequence numbers in the session. */
         private List<Long> numbers;
         /** The watermark sent with the last request. The partition may discard outcomes below it. */
@@ -163,7 +163,7 @@ final class StepRunner {
             useSession(stamps.of(partition));
         }
 
-        private void useSession(WriteStamps.Session next) {
+        private void useSession(WriteSequencer.Session next) {
             session = next;
             numbers = steps.stream().map(step -> next.begin()).toList();
         }

@@ -22,11 +22,11 @@ record Cursor(int partition, ByteString after, String snapshot) {
     private static final int CHECKSUM_AT = 1;
     private static final int BODY_AT = CHECKSUM_AT + Integer.BYTES;
 
-    static Cursor atBeginningOf(RangePart part) {
+    static Cursor atBeginningOf(ResolvedRange part) {
         return new Cursor(part.first(), null, "");
     }
 
-    ByteString encode(TableRoutes table, RangePart part) {
+    ByteString encode(TableRoutes table, ResolvedRange part) {
         byte[] where = snapshot.getBytes(StandardCharsets.UTF_8);
         int length = BODY_AT + Long.BYTES + 4 * Integer.BYTES + where.length + 1 + (after == null ? 0 : after.size());
         var bytes = ByteBuffer.allocate(length)
@@ -47,7 +47,7 @@ record Cursor(int partition, ByteString after, String snapshot) {
     }
 
     /** @throws ApiException if the cursor does not come from a response for the same table and range */
-    static Cursor decode(ByteString encoded, TableRoutes table, RangePart part) {
+    static Cursor decode(ByteString encoded, TableRoutes table, ResolvedRange part) {
         byte[] array = encoded.toByteArray();
         if (array.length < BODY_AT || array[0] != VERSION) {
             throw bad("it was not created by this release");
@@ -73,7 +73,7 @@ record Cursor(int partition, ByteString after, String snapshot) {
         }
     }
 
-    private static Cursor decodePlace(ByteBuffer bytes, RangePart part) {
+    private static Cursor decodePlace(ByteBuffer bytes, ResolvedRange part) {
         int partition = bytes.getInt();
         int snapshotBytes = bytes.getInt();
         if (snapshotBytes > bytes.remaining()) {

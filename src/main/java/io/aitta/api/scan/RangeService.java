@@ -42,10 +42,10 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     public CompletionStage<DeleteRangeResponse> deleteRange(DeleteRangeRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
-        if (RangePart.isWhole(request.getRange())) {
-            throw RangePart.bad("range", "an empty range is the whole table; use Flush to remove all of its keys");
+        if (ResolvedRange.isWhole(request.getRange())) {
+            throw ResolvedRange.bad("range", "an empty range is the whole table; use Flush to remove all of its keys");
         }
-        RangePart part = RangePart.of(request.getRange(), table, checks.limits());
+        ResolvedRange part = ResolvedRange.of(request.getRange(), table, checks.limits());
         if (part.tag() != null) {
             return new TaggedKeys(partitions, table.id(part.first()), part, call)
                     .remove(checks.acknowledgement(request.getHeader()))
@@ -67,7 +67,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     public CompletionStage<CountResponse> count(CountRequest request, Call call) {
         TableRoutes table = routing.now().table(request.getTable());
-        RangePart part = RangePart.of(request.getRange(), table, checks.limits());
+        ResolvedRange part = ResolvedRange.of(request.getRange(), table, checks.limits());
         var freshness =
                 ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
         if (part.tag() != null) {
@@ -95,7 +95,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
 
     /** Counts the keys one by one, because there is no estimate for a hash tag. */
     private CompletionStage<CountResponse> countTagged(
-            PartitionId partition, RangePart part, ReadFreshness freshness, Call call) {
+            PartitionId partition, ResolvedRange part, ReadFreshness freshness, Call call) {
         var response = CountResponse.newBuilder().setExact(true);
         var level = freshness.of(partition.partition());
         return new TaggedKeys(partitions, partition, part, call)

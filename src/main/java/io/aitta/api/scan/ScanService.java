@@ -82,7 +82,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
 
         private final Reservation memory;
         private final TableRoutes table;
-        private final RangePart part;
+        private final ResolvedRange part;
         private final ReadFreshness freshness;
         private final ExpiryClock expiryClock = new ExpiryClock(partitions);
         private Cursor cursor;
@@ -98,7 +98,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
             this.request = request;
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
-            part = RangePart.of(request.getRange(), table, limits);
+            part = ResolvedRange.of(request.getRange(), table, limits);
             freshness = ReadFreshness.of(
                     request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
             cursor = request.getCursor().isEmpty()

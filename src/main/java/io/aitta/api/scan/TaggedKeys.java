@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.RoutingTable;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.MultiWrite;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.common.PartitionId;
@@ -35,7 +35,7 @@ import java.util.function.Function;
  *
  * @param part must have a hash tag, and so only one partition
  */
-record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart part, Call call) {
+record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRange part, Call call) {
     static final int PAGE_ROWS = 512;
     /** The size limit for the keys and values in a page. It may be exceeded by one row. */
     static final int PAGE_BYTES = 256 << 10;
@@ -168,7 +168,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, RangePart p
                             Locale.ROOT,
                             "the removal of the keys with the hash tag '%s' ended after %,d of them were removed: %s: %s;"
                                     + " send the same request again to remove the rest",
-                            SafeText.escaped(part.tag()),
+                            TextSanitizer.escaped(part.tag()),
                             removed,
                             error.reason(),
                             error.message()),

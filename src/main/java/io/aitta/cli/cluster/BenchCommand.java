@@ -169,7 +169,7 @@ final class BenchCommand extends CliCommand {
 
     private int measure(BenchOutput output, AittaTable table) throws InterruptedException {
         BenchPlan plan = output.plan();
-        Consumer<BenchReport.Second> live =
+        Consumer<BenchReport.IntervalReport> live =
                 progress.isEnabled() ? second -> progress().println(output.line(second)) : second -> {};
         var bench = new Bench(BenchStore.of(table), plan, live);
         try (var interrupts = InterruptHandler.onCtrlC(bench::stop)) {

@@ -7,7 +7,7 @@ import io.aitta.cli.tools.bench.BenchPlan;
 import io.aitta.cli.tools.bench.BenchReport;
 import io.aitta.cli.tools.bench.BenchReport.Latencies;
 import io.aitta.cli.tools.bench.BenchReport.Phase;
-import io.aitta.cli.tools.bench.BenchReport.Second;
+import io.aitta.cli.tools.bench.BenchReport.IntervalReport;
 import io.aitta.cli.tools.bench.Workload.Kind;
 import java.util.Locale;
 import java.util.Map;
@@ -23,7 +23,7 @@ record BenchOutput(BenchPlan plan, String table, String transport) {
         return error.endsWith(" WRONG_VALUE") || error.endsWith(" LOST");
     }
 
-    String line(Second second) {
+    String line(IntervalReport second) {
         String what =
                 switch (second.phase()) {
                     case LOAD -> "load   ";

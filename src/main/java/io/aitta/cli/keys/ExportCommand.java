@@ -12,7 +12,7 @@ import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.ExportFile;
 import io.aitta.cli.tools.transfer.RowFormat;
 import io.aitta.cli.tools.transfer.TableExport;
-import io.aitta.cli.tools.transfer.Transferred;
+import io.aitta.cli.tools.transfer.ExportProgress;
 import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
@@ -109,7 +109,7 @@ final class ExportCommand extends CliCommand {
         AittaTable table = reads.applyTo(table());
         KeyRange range = range();
         progress.start();
-        var last = new AtomicReference<>(new Transferred(0, 0));
+        var last = new AtomicReference<>(new ExportProgress(0, 0));
         var export = new TableExport(
                 cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor), format, file, now -> {
                     last.set(now);
@@ -131,7 +131,7 @@ final class ExportCommand extends CliCommand {
         }
     }
 
-    private void report(Transferred end, boolean complete) {
+    private void report(ExportProgress end, boolean complete) {
         if (!complete) {
             warn(transfer.stoppedAfter(end.rows()));
         }

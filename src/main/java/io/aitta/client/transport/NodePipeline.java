@@ -185,11 +185,11 @@ final class NodePipeline {
      * @param why a human-readable reason
      * @param callsRead the node has not read calls with a higher id; the maximum if that is not known
      */
-    private record Ending(CallError error, String why, long callsRead) {
-        static Ending of(Status status, Metadata trailers) {
+    private record CloseReason(CallError error, String why, long callsRead) {
+        static CloseReason of(Status status, Metadata trailers) {
             CallError error = Failures.error(status, trailers);
             String read = error.getMetadataOrDefault("calls_read", "");
-            return new Ending(
+            return new CloseReason(
                     error,
                     Failures.whyEnded(status),
                     read.matches("\\d{1,18}") ? Long.parseLong(read) : Long.MAX_VALUE);
@@ -211,7 +211,7 @@ final class NodePipeline {
         private volatile long lastId;
 
         /** Null until the stream is closed. */
-        private volatile Ending ending;
+        private volatile CloseReason ending;
 
         void start() {
             stream.start(this, new Metadata());
@@ -292,7 +292,7 @@ final class NodePipeline {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            ending = Ending.of(status, trailers);
+            ending = CloseReason.of(status, trailers);
             if (!connected.get()) {
                 // Otherwise the channel would wait for up to two minutes before it connects again.
                 connection.channel().resetConnectBackoff();

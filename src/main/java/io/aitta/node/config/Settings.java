@@ -83,7 +83,7 @@ public record Settings(
                         .withFallback(wiring)
                         .withFallback(reference),
                 options);
-        new KnownKeys(known).check(merged.root());
+        new ConfigKeyValidator(known).check(merged.root());
         return read(merged);
     }
 

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Computes the {@link ClusterHealth} of a node from three sources of raw observations: heartbeats on the replication
- * connections, the membership of Pekko Cluster ({@link ClusterWatch}), and the local disks. {@link Evidence} has the
+ * connections, the membership of Pekko Cluster ({@link ClusterEventListener}), and the local disks. {@link Evidence} has the
  * rules.
  *
  * <p>Each node diagnoses its own faults and announces them in its heartbeats, so all nodes that hear it agree.

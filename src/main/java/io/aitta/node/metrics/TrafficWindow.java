@@ -1,6 +1,6 @@
 package io.aitta.node.metrics;
 
-import io.aitta.node.metrics.NodeStatistics.Holdings;
+import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.node.metrics.NodeStatistics.TableTraffic;
 import io.aitta.node.metrics.RequestMetrics.Totals;
 import java.util.ArrayList;
@@ -19,7 +19,7 @@ public final class TrafficWindow {
         sample(nowNanos, requests.totals());
     }
 
-    public NodeStatistics statistics(Holdings now) {
+    public NodeStatistics statistics(ResourceUsage now) {
         return new NodeStatistics(
                 nanos(), traffic(), now.storeBytes(), now.diskBytes(), now.diskFreeBytes(), now.requestsInFlight());
     }

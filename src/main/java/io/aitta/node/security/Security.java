@@ -64,8 +64,8 @@ public final class Security implements AutoCloseable {
      */
     public static Security open(Settings settings) {
         var security = SecuritySettings.read(settings);
-        SafeBinding.check(settings.node().host(), security);
-        SafeBinding.checkSeeds(settings.node().host(), settings.node().seeds());
+        BindAddressValidator.check(settings.node().host(), security);
+        BindAddressValidator.checkSeeds(settings.node().host(), settings.node().seeds());
         return new Security(security);
     }
 

@@ -71,7 +71,7 @@ final class MinCostBalancer {
         capacity = new int[head.length];
         cost = new byte[head.length];
 
-        int[] sizes = ZonedShares.sizes(zoneOf);
+        int[] sizes = ZoneShares.sizes(zoneOf);
         int[] load = new int[nodes];
         for (int partition = 0; partition < partitions; partition++) {
             int[] held = new int[zones];

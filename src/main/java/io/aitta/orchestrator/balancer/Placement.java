@@ -42,7 +42,7 @@ public final class Placement {
     private final int[] zoneOf;
     private final int replicas;
     private final int partitions;
-    private final ZonedShares shares;
+    private final ZoneShares shares;
 
     private Placement(List<Candidate> nodes, int replicas, int partitions) {
         this.nodes = nodes;
@@ -51,7 +51,7 @@ public final class Placement {
         List<String> zones = nodes.stream().map(Candidate::zone).distinct().toList();
         zoneOf = nodes.stream().mapToInt(node -> zones.indexOf(node.zone())).toArray();
         weights = nodes.stream().mapToInt(Candidate::weight).toArray();
-        shares = new ZonedShares(zoneOf, weights, replicas, partitions);
+        shares = new ZoneShares(zoneOf, weights, replicas, partitions);
     }
 
     /**
@@ -146,7 +146,7 @@ public final class Placement {
             claimsOfZones[zoneOf[node]] += claims[node];
         }
         int[] zoneQuotas = WeightedShares.rounded(shares.ofZones(), claimsOfZones, partitions * replicas);
-        int[] sizes = ZonedShares.sizes(zoneOf);
+        int[] sizes = ZoneShares.sizes(zoneOf);
         double[] fractions = shares.ofNodes();
         int[] quotas = new int[claims.length];
         int first = 0;

@@ -24,7 +24,7 @@ final class TableShares {
     private final int[] zoneOfCarrier;
     private final int[] carrierAt;
     private final int[] replicas;
-    private final TreeMap<Integer, ZonedShares> byReplicas = new TreeMap<>();
+    private final TreeMap<Integer, ZoneShares> byReplicas = new TreeMap<>();
     private final double[] shares;
 
     TableShares(TableInfo table, List<ProjectedPartition> holdings, PlanNodes nodes) {
@@ -84,7 +84,7 @@ final class TableShares {
         }
         int[] weights = carriers.stream().mapToInt(this::weight).toArray();
         partitionsByReplicas.forEach((count, partitions) -> {
-            var ofThese = new ZonedShares(zoneOfCarrier, weights, count, partitions);
+            var ofThese = new ZoneShares(zoneOfCarrier, weights, count, partitions);
             byReplicas.put(count, ofThese);
             double[] more = ofThese.ofNodes();
             Arrays.setAll(shares, carrier -> shares[carrier] + more[carrier]);

@@ -41,7 +41,7 @@ final class ActiveOrchestrator extends Phase {
     private final ChangeWriter writer;
     private final ReconcilerLoop reconciler;
     private final RecentRequests recent;
-    private final FormerReplicas former;
+    private final ReplicaRemovalBarrier former;
     private final AutoCloseable subscription;
     // Limited by the number of nodes in the Pekko cluster.
     private final Map<NodeId, Hello> registrations = new LinkedHashMap<>();
@@ -73,7 +73,7 @@ final class ActiveOrchestrator extends Phase {
         topology = loaded;
         this.recent = recent;
         writer = new ChangeWriter(shared);
-        former = new FormerReplicas(shared);
+        former = new ReplicaRemovalBarrier(shared);
         shared.outlet.accept(topology);
         reconciler = new ReconcilerLoop(shared, topology, commands -> reconciled = commands);
         var self = getContext().getSelf();

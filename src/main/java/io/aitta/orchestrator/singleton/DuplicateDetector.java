@@ -25,9 +25,9 @@ final class DuplicateDetector {
     private final ClusterHealth health;
     private final long graceNanos;
     // For each node id, the younger of two processes, and the time when it was first noticed.
-    private final Map<NodeId, Doubt> doubts = new HashMap<>();
+    private final Map<NodeId, SuspectedDuplicate> doubts = new HashMap<>();
 
-    private record Doubt(String member, long sinceNanos) {}
+    private record SuspectedDuplicate(String member, long sinceNanos) {}
 
     DuplicateDetector(ClusterHealth health, long graceNanos) {
         this.health = health;
@@ -41,11 +41,11 @@ final class DuplicateDetector {
             doubts.computeIfPresent(node, (id, doubt) -> doubt.member().equals(hello.member()) ? null : doubt);
             return Verdict.UNIQUE;
         }
-        Doubt doubt = doubts.compute(
+        SuspectedDuplicate doubt = doubts.compute(
                 node,
                 (id, before) -> before != null && before.member().equals(hello.member())
                         ? before
-                        : new Doubt(hello.member(), nowNanos));
+                        : new SuspectedDuplicate(hello.member(), nowNanos));
         return nowNanos - doubt.sinceNanos() >= graceNanos ? Verdict.DUPLICATE : Verdict.WAIT;
     }
 

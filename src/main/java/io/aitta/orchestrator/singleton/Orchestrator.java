@@ -11,7 +11,7 @@ import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.replica.EssentialActors;
+import io.aitta.partition.replica.CriticalActors;
 import io.aitta.partition.replica.PartitionAccess;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -92,12 +92,12 @@ public final class Orchestrator {
         var orchestrator = ClusterSingleton.get(system)
                 .init(SingletonActor.of(supervised, SINGLETON).withStopMessage(new OrchestratorMessage.Stop()));
         String member = Cluster.get(system).selfMember().address().toString();
-        EssentialActors.start(
+        CriticalActors.start(
                 system,
                 Registrar.create(node, member, orchestrator, settings.helloInterval()),
                 "aitta-registrar",
                 Props.empty());
-        var reporter = EssentialActors.start(
+        var reporter = CriticalActors.start(
                 system, PrimaryReporter.create(node.view(), orchestrator), "aitta-primary-reporter", Props.empty());
         var meta = new MetaStore(node.access(), settings.writeTimeout().toNanos());
         return new OrchestratorClient(system, orchestrator, reporter, node.view(), meta);

@@ -2,7 +2,7 @@ package io.aitta.orchestrator.singleton;
 
 import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.topology.Topology;
-import io.aitta.partition.replica.EssentialActors;
+import io.aitta.partition.replica.CriticalActors;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -41,7 +41,7 @@ public final class TopologyView {
                 .filter(cached -> cached.clusterId().equals(remembered))
                 .orElse(Topology.EMPTY);
         var view = new TopologyView(first, remembered);
-        EssentialActors.start(system, TopologyGossip.create(view, clusterFile), TopologyGossip.NAME, Props.empty());
+        CriticalActors.start(system, TopologyGossip.create(view, clusterFile), TopologyGossip.NAME, Props.empty());
         return view;
     }
 

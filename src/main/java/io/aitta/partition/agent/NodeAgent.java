@@ -5,7 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.Metrics;
 import io.aitta.node.metrics.NodeStatistics;
-import io.aitta.node.metrics.NodeStatistics.Holdings;
+import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.node.metrics.SlowRequest;
 import io.aitta.node.metrics.TrafficWindow;
 import io.aitta.orchestrator.reconciler.MoveSteps;
@@ -144,7 +144,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             List<Path> disks,
             LongSupplier bytesAboveReserve,
             Metrics metrics,
-            Supplier<Holdings> holdings) {}
+            Supplier<ResourceUsage> holdings) {}
 
     private final Parts node;
     private final NodeId self;

@@ -68,7 +68,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
     public sealed interface Command {}
 
     /**
-     * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link MessageTypes} converts
+     * A request of a client. Its times are by this node's {@link System#nanoTime()}; {@link CborMessageModule} converts
      * them.
      */
     sealed interface Request extends Command, CborMessage {

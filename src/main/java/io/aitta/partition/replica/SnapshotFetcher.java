@@ -151,7 +151,7 @@ final class SnapshotFetcher extends AbstractBehavior<SnapshotFetcher.Command> {
         if (arrived.reply().isEmpty()) {
             return pullAgain();
         }
-        if (arrived.reply().get() instanceof SnapshotServer.NotNow notNow) {
+        if (arrived.reply().get() instanceof SnapshotServer.RetryLater notNow) {
             return abort(notNow.reason());
         }
         if (arrived.reply().get() instanceof SnapshotServer.HistoryChunk history) {

@@ -69,7 +69,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     record HistoryChunk(byte[] event) implements Reply {}
 
     /** No snapshot can be sent now. The receiver should try again later, perhaps with another node. */
-    record NotNow(String reason) implements Reply {}
+    record RetryLater(String reason) implements Reply {}
 
     private static final class Open {
         final ReplicaStore.View snapshot;
@@ -122,14 +122,14 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
         try {
             var rejection = open.containsKey(pull.transfer()) ? Optional.<String>empty() : begin(pull);
             if (rejection.isPresent()) {
-                pull.replyTo().tell(new NotNow(rejection.get()));
+                pull.replyTo().tell(new RetryLater(rejection.get()));
             } else {
                 send(pull, open.get(pull.transfer()));
             }
         } catch (StoreException e) {
             getContext().getLog().warn("Sending a snapshot of {} failed", pull.partition(), e);
             close(pull.transfer());
-            pull.replyTo().tell(new NotNow("the store failed: " + e.getMessage()));
+            pull.replyTo().tell(new RetryLater("the store failed: " + e.getMessage()));
         }
         return this;
     }
@@ -178,7 +178,7 @@ public final class SnapshotServer extends AbstractBehavior<SnapshotServer.Comman
     private Behavior<Command> onPullHistory(PullHistory pull) {
         var transfer = open.get(pull.transfer());
         if (transfer == null) {
-            pull.replyTo().tell(new NotNow("the snapshot was closed"));
+            pull.replyTo().tell(new RetryLater("the snapshot was closed"));
         } else if (accept(pull.transfer(), pull.replyTo())) {
             getContext()
                     .pipeToSelf(

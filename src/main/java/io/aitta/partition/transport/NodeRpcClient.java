@@ -25,12 +25,12 @@ public final class NodeRpcClient {
 
     private final NodeId self;
     private final ClusterHealth health;
-    private final Residents residents;
+    private final RemoteActorResolver residents;
     private final ActorSystem<?> system;
     private final Set<Call> inFlight = ConcurrentHashMap.newKeySet();
 
     /** Finds the actors of other nodes. */
-    public interface Residents {
+    public interface RemoteActorResolver {
         /** @return empty if the node is not a member of the cluster */
         Optional<ActorRef<Object>> on(NodeId node, String actor);
     }
@@ -44,7 +44,7 @@ public final class NodeRpcClient {
                 system);
     }
 
-    public NodeRpcClient(NodeId self, ClusterHealth health, Residents residents, ActorSystem<?> system) {
+    public NodeRpcClient(NodeId self, ClusterHealth health, RemoteActorResolver residents, ActorSystem<?> system) {
         this.self = self;
         this.health = health;
         this.residents = residents;

@@ -79,7 +79,7 @@ final class Engine {
     private static final long INFO_LOG_BYTES = 4L << 20;
     private static final long FILES_LOOKED_AT_NANOS = TimeUnit.MINUTES.toNanos(1);
 
-    private record FilesToRows(long atNanos, double ratio) {}
+    private record CompressionRatio(long atNanos, double ratio) {}
 
     private final Path directory;
     private final CloseGuard guard;
@@ -97,7 +97,7 @@ final class Engine {
     /** The number of rows written, without {@link #trials}, at the last full compaction. */
     private volatile long compactedAt;
     /** Null until there are files. */
-    private volatile FilesToRows filesToRows;
+    private volatile CompressionRatio filesToRows;
 
     private Engine(
             Path directory, RocksDB db, Deque<RocksObject> natives, Statistics statistics, Corruption corruption) {
@@ -329,12 +329,12 @@ final class Engine {
 
     /** An action on key ranges. */
     @FunctionalInterface
-    interface OnRanges<T> {
+    interface RangeAction<T> {
         T run(List<Range> ranges) throws RocksDBException;
     }
 
     /** Runs an action on the ranges between adjacent keys. The ranges are valid only during the call. */
-    static <T> T between(List<byte[]> keys, OnRanges<T> work) throws RocksDBException {
+    static <T> T between(List<byte[]> keys, RangeAction<T> work) throws RocksDBException {
         var bounds = keys.stream().map(Slice::new).toList();
         try {
             var ranges = new ArrayList<Range>();
@@ -387,7 +387,7 @@ final class Engine {
         if (rows == 0 || bytes == 0) {
             return 1;
         }
-        filesToRows = new FilesToRows(now, bytes / rows);
+        filesToRows = new CompressionRatio(now, bytes / rows);
         return bytes / rows;
     }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.DynamicMessage;
 import io.aitta.api.http.ApiRoute;
-import io.aitta.api.http.HttpGuard.Need;
+import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.TokenAuthorizer;
@@ -39,7 +39,7 @@ class HttpNeedsTest {
             var method = admin.findMethodByName(route.name());
             var byGrpc = new RpcPermission(method);
             boolean isForReaders = mayReader(reader, byGrpc, method);
-            Need expected = byGrpc.isAudited() ? Need.CHANGE : isForReaders ? Need.READ : Need.READ_AS_ADMIN;
+            RequiredPermission expected = byGrpc.isAudited() ? RequiredPermission.CHANGE : isForReaders ? RequiredPermission.READ : RequiredPermission.READ_AS_ADMIN;
             assertThat(route.need()).as(route.name()).isEqualTo(expected);
         }
     }

@@ -3,7 +3,7 @@ package io.aitta.api.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.http.HttpGuard.Need;
+import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.proto.v1.ErrorReason;
 import java.net.InetSocketAddress;
@@ -21,47 +21,47 @@ class LoopbackGuardTest {
     private final HttpGuard guard = new LoopbackGuard("node1.lan");
 
     @ParameterizedTest
-    @EnumSource(Need.class)
-    void local_callers_may_do_everything(Need need) {
+    @EnumSource(RequiredPermission.class)
+    void local_callers_may_do_everything(RequiredPermission need) {
         assertThat(rejection("127.0.0.1", "127.0.0.1", need)).isEmpty();
         assertThat(rejection("127.3.2.1", "127.3.2.1", need)).isEmpty();
         assertThat(rejection("::1", "[::1]", need)).isEmpty();
     }
 
     @ParameterizedTest
-    @EnumSource(Need.class)
-    void remote_callers_may_call_health_checks(Need need) {
+    @EnumSource(RequiredPermission.class)
+    void remote_callers_may_call_health_checks(RequiredPermission need) {
         assertThat(rejection("10.0.0.7", "10.0.0.1", need).map(rejection -> rejection.reason()))
-                .isEqualTo(need == Need.NOTHING ? Optional.empty() : Optional.of(ErrorReason.NOT_ON_LOOPBACK));
+                .isEqualTo(need == RequiredPermission.NOTHING ? Optional.empty() : Optional.of(ErrorReason.NOT_ON_LOOPBACK));
     }
 
     @Test
     void a_caller_without_an_address_is_not_local() {
         var request = HttpRequest.create("/metrics").addHeader(Host.create("127.0.0.1"));
-        assertThat(guard.judge(request, wanted(Need.READ)).rejection()).isPresent();
+        assertThat(guard.judge(request, wanted(RequiredPermission.READ)).rejection()).isPresent();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"localhost", "LOCALHOST", "node1.lan", "127.0.0.1", "[::1]", ""})
     void own_host_names_are_accepted(String host) {
-        assertThat(rejection("127.0.0.1", host, Need.CHANGE)).isEmpty();
+        assertThat(rejection("127.0.0.1", host, RequiredPermission.CHANGE)).isEmpty();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"evil.example", "127.0.0.1.evil.example", "localhost.evil.example", "a1"})
     void dns_rebinding_is_rejected(String host) {
-        assertThat(rejection("127.0.0.1", host, Need.READ).map(rejection -> rejection.reason()))
+        assertThat(rejection("127.0.0.1", host, RequiredPermission.READ).map(rejection -> rejection.reason()))
                 .contains(ErrorReason.HOST_NOT_ALLOWED);
     }
 
-    private Optional<ApiException> rejection(String caller, String host, Need need) {
+    private Optional<ApiException> rejection(String caller, String host, RequiredPermission need) {
         var request = HttpRequest.create("/somewhere")
                 .addHeader(Host.create(host))
                 .addAttribute(AttributeKeys.remoteAddress, RemoteAddress.create(new InetSocketAddress(caller, 40_000)));
         return guard.judge(request, wanted(need)).rejection();
     }
 
-    private static Wanted wanted(Need need) {
+    private static Wanted wanted(RequiredPermission need) {
         return new Wanted(need, "something", Optional.empty());
     }
 }

@@ -3,7 +3,7 @@ package io.aitta.api.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.ApiException;
-import io.aitta.api.http.HttpGuard.Need;
+import io.aitta.api.http.HttpGuard.RequiredPermission;
 import io.aitta.api.http.HttpGuard.Wanted;
 import io.aitta.node.security.TokenAuthorizer;
 import io.aitta.node.security.TokenFile;
@@ -45,60 +45,60 @@ class TokenGuardTest {
 
     @Test
     void health_is_for_everyone() {
-        assertThat(rejection(ELSEWHERE, null, Need.NOTHING, null)).isEmpty();
+        assertThat(rejection(ELSEWHERE, null, RequiredPermission.NOTHING, null)).isEmpty();
     }
 
     @Test
     void reading_state_is_open_on_this_machine_and_needs_a_token_elsewhere() {
-        assertThat(rejection(HERE, null, Need.READ, null)).isEmpty();
-        assertThat(rejection(ELSEWHERE, null, Need.READ, null)).contains("401 NO_TOKEN");
-        assertThat(rejection(ELSEWHERE, "Bearer " + Tokens.create(), Need.READ, null))
+        assertThat(rejection(HERE, null, RequiredPermission.READ, null)).isEmpty();
+        assertThat(rejection(ELSEWHERE, null, RequiredPermission.READ, null)).contains("401 NO_TOKEN");
+        assertThat(rejection(ELSEWHERE, "Bearer " + Tokens.create(), RequiredPermission.READ, null))
                 .contains("401 UNKNOWN_TOKEN");
-        assertThat(rejection(ELSEWHERE, "Bearer " + reader, Need.READ, null)).isEmpty();
-        assertThat(rejection(ELSEWHERE, "Bearer " + reader, Need.READ, "other")).contains("403 PERMISSION_DENIED");
+        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, null)).isEmpty();
+        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, "other")).contains("403 PERMISSION_DENIED");
     }
 
     @Test
     void changing_needs_an_administrator_on_this_machine_too() {
-        assertThat(rejection(HERE, null, Need.CHANGE, null)).contains("401 NO_TOKEN");
-        assertThat(rejection(HERE, "Bearer " + reader, Need.CHANGE, "mine")).contains("403 PERMISSION_DENIED");
-        assertThat(rejection(HERE, "Bearer " + admin, Need.CHANGE, null)).isEmpty();
+        assertThat(rejection(HERE, null, RequiredPermission.CHANGE, null)).contains("401 NO_TOKEN");
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.CHANGE, "mine")).contains("403 PERMISSION_DENIED");
+        assertThat(rejection(HERE, "Bearer " + admin, RequiredPermission.CHANGE, null)).isEmpty();
     }
 
     @Test
     void what_only_administrators_see_needs_one_of_all_tables_on_this_machine_too() {
         for (String from : List.of(HERE, ELSEWHERE)) {
-            assertThat(rejection(from, null, Need.READ_AS_ADMIN, null)).contains("401 NO_TOKEN");
-            assertThat(rejection(from, "Bearer " + reader, Need.READ_AS_ADMIN, null))
+            assertThat(rejection(from, null, RequiredPermission.READ_AS_ADMIN, null)).contains("401 NO_TOKEN");
+            assertThat(rejection(from, "Bearer " + reader, RequiredPermission.READ_AS_ADMIN, null))
                     .contains("403 PERMISSION_DENIED");
-            assertThat(rejection(from, "Bearer " + owner, Need.READ_AS_ADMIN, "mine"))
+            assertThat(rejection(from, "Bearer " + owner, RequiredPermission.READ_AS_ADMIN, "mine"))
                     .contains("403 PERMISSION_DENIED");
-            assertThat(rejection(from, "Bearer " + admin, Need.READ_AS_ADMIN, null))
+            assertThat(rejection(from, "Bearer " + admin, RequiredPermission.READ_AS_ADMIN, null))
                     .isEmpty();
         }
     }
 
     @Test
     void keys_are_for_readers_of_their_table_on_this_machine_too() {
-        assertThat(rejection(HERE, null, Need.READ_DATA, "mine")).contains("401 NO_TOKEN");
-        assertThat(rejection(HERE, "Bearer " + reader, Need.READ_DATA, "mine")).isEmpty();
-        assertThat(rejection(HERE, "Bearer " + reader, Need.READ_DATA, "other")).contains("403 PERMISSION_DENIED");
-        assertThat(rejection(HERE, "Bearer " + reader, Need.READ_DATA, null)).contains("403 PERMISSION_DENIED");
+        assertThat(rejection(HERE, null, RequiredPermission.READ_DATA, "mine")).contains("401 NO_TOKEN");
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "mine")).isEmpty();
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "other")).contains("403 PERMISSION_DENIED");
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, null)).contains("403 PERMISSION_DENIED");
     }
 
     @Test
     void a_browser_sends_the_token_as_a_password() {
-        assertThat(rejection(ELSEWHERE, basic("anyone:" + admin), Need.CHANGE, null))
+        assertThat(rejection(ELSEWHERE, basic("anyone:" + admin), RequiredPermission.CHANGE, null))
                 .isEmpty();
-        assertThat(rejection(ELSEWHERE, basic("anyone:wrong"), Need.READ, null)).contains("401 UNKNOWN_TOKEN");
-        assertThat(rejection(ELSEWHERE, "Basic %%%", Need.READ, null)).contains("401 NO_TOKEN");
+        assertThat(rejection(ELSEWHERE, basic("anyone:wrong"), RequiredPermission.READ, null)).contains("401 UNKNOWN_TOKEN");
+        assertThat(rejection(ELSEWHERE, "Basic %%%", RequiredPermission.READ, null)).contains("401 NO_TOKEN");
     }
 
     private static String basic(String userAndPassword) {
         return "Basic " + Base64.getEncoder().encodeToString(userAndPassword.getBytes());
     }
 
-    private Optional<String> rejection(String caller, String authorization, Need need, String table) {
+    private Optional<String> rejection(String caller, String authorization, RequiredPermission need, String table) {
         var request = HttpRequest.create("/somewhere")
                 .addHeader(Host.create(HERE))
                 .addAttribute(AttributeKeys.remoteAddress, RemoteAddress.create(new InetSocketAddress(caller, 40_000)));

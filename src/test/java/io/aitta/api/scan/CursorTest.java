@@ -19,7 +19,7 @@ import net.jqwik.api.constraints.Size;
 
 class CursorTest {
     private static final TableRoutes TABLE = new RoutingTable(FakeTopology.of(3, "default", 16)).table("default");
-    private static final RangePart PART = part("");
+    private static final ResolvedRange PART = part("");
 
     @Property
     void a_cursor_leads_where_it_was_made(@ForAll @IntRange(max = 15) int partition, @ForAll byte[] after) {
@@ -75,14 +75,14 @@ class CursorTest {
         return new RoutingTable(topology.build()).table("default");
     }
 
-    private static void rejects(byte[] bytes, RangePart part) {
+    private static void rejects(byte[] bytes, ResolvedRange part) {
         assertThatThrownBy(() -> Cursor.decode(ByteString.copyFrom(bytes), TABLE, part))
                 .isInstanceOfSatisfying(ApiException.class, rejected -> assertThat(rejected.reason())
                         .isEqualTo(ErrorReason.BAD_CURSOR));
     }
 
-    private static RangePart part(String prefix) {
-        return RangePart.of(
+    private static ResolvedRange part(String prefix) {
+        return ResolvedRange.of(
                 KeyRange.newBuilder().setPrefix(ByteString.copyFromUtf8(prefix)).build(), TABLE, OpenServer.LIMITS);
     }
 }

@@ -44,7 +44,7 @@ public final class LiveHealth implements AutoCloseable {
                 new HealthMonitor.Disks(diskFault, () -> 0, Duration.ofMillis(100)),
                 new ArteryConnections(kit.system())::reopen,
                 System::nanoTime);
-        kit.spawn(ClusterWatch.create(monitor));
+        kit.spawn(ClusterEventListener.create(monitor));
         return monitor;
     }
 

@@ -273,7 +273,7 @@ class PlannerPropertyTest {
         List<NodeId> carriers = carriersByZone(world);
         int replicas = world.wanted(world.partition(table, 0));
         int[] zoneOf = zoneOf(world, carriers);
-        ZonedShares shares =
+        ZoneShares shares =
                 zonedShares(world, replicas, world.partitions(table).size());
         Map<List<Integer>, Integer> prices = Map.of(Collections.nCopies(carriers.size(), 0), 0);
         for (PartitionInfo partition : world.partitions(table)) {
@@ -322,11 +322,11 @@ class PlannerPropertyTest {
                 .toArray();
     }
 
-    private static ZonedShares zonedShares(PlanWorld world, int replicas, int partitions) {
+    private static ZoneShares zonedShares(PlanWorld world, int replicas, int partitions) {
         List<NodeId> carriers = carriersByZone(world);
         int[] weights =
                 carriers.stream().mapToInt(node -> world.info(node).weight()).toArray();
-        return new ZonedShares(zoneOf(world, carriers), weights, replicas, partitions);
+        return new ZoneShares(zoneOf(world, carriers), weights, replicas, partitions);
     }
 
     private static Map<NodeId, Double> shares(PlanWorld world, int replicas, int partitions) {
@@ -337,7 +337,7 @@ class PlannerPropertyTest {
         return byNode;
     }
 
-    private static boolean zonesFit(int subset, int[] zoneOf, ZonedShares shares) {
+    private static boolean zonesFit(int subset, int[] zoneOf, ZoneShares shares) {
         int[] taken = new int[shares.zoneMost().length];
         for (int i = 0; i < zoneOf.length; i++) {
             taken[zoneOf[i]] += subset >> i & 1;

@@ -48,7 +48,7 @@ final class ShellNode {
     private static final Config CONFIG = ConfigFactory.load();
     /** One for all processes, because Pekko's own would take longer to start than a world takes to run. */
     private static final ObjectMapper CBOR = new CBORMapper()
-            .registerModule(new MessageTypes().addSerializer(ActorRef.class, ToStringSerializer.instance));
+            .registerModule(new CborMessageModule().addSerializer(ActorRef.class, ToStringSerializer.instance));
 
     private static final long MILLI = 1_000_000;
     /**
@@ -379,7 +379,7 @@ final class ShellNode {
         }
 
         /** The nodes that this process can reach, according to its failure detector. */
-        final class Directory extends FakeHealth implements NodeRpcClient.Residents {
+        final class Directory extends FakeHealth implements NodeRpcClient.RemoteActorResolver {
             private final Set<NodeId> reachable = new HashSet<>(Set.of(id));
             private final Map<String, ActorRef<Object>> elsewhere = new HashMap<>();
 

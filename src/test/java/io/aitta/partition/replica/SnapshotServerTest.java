@@ -8,7 +8,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.SnapshotServer.Chunk;
-import io.aitta.partition.replica.SnapshotServer.NotNow;
+import io.aitta.partition.replica.SnapshotServer.RetryLater;
 import io.aitta.storage.rocksdb.Entries;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
@@ -106,9 +106,9 @@ class SnapshotServerTest {
         assertThat(after).as("the last row of the chunk before").isNotNull();
         assertThat(((Chunk) ask(1, after)).rows().rows()).isEqualTo(chunk.rows());
 
-        assertThat(ask(2, null)).isInstanceOf(NotNow.class);
+        assertThat(ask(2, null)).isInstanceOf(RetryLater.class);
         server.tell(new SnapshotServer.Release(1));
-        assertThat(ask(1, after)).as("a snapshot that was closed").isInstanceOf(NotNow.class);
+        assertThat(ask(1, after)).as("a snapshot that was closed").isInstanceOf(RetryLater.class);
         assertThat(ask(2, null)).isInstanceOf(Chunk.class);
     }
 
@@ -121,7 +121,7 @@ class SnapshotServerTest {
             assertThat(ask(1, after)).isInstanceOf(Chunk.class);
         }
         time.timePasses(Duration.ofSeconds(31));
-        assertThat(ask(1, after)).isInstanceOf(NotNow.class);
+        assertThat(ask(1, after)).isInstanceOf(RetryLater.class);
         assertThat(ask(2, null)).isInstanceOf(Chunk.class);
     }
 

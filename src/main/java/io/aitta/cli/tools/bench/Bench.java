@@ -2,7 +2,7 @@ package io.aitta.cli.tools.bench;
 
 import com.google.protobuf.ByteString;
 import io.aitta.cli.tools.bench.BenchReport.Phase;
-import io.aitta.cli.tools.bench.BenchReport.Second;
+import io.aitta.cli.tools.bench.BenchReport.IntervalReport;
 import io.aitta.cli.tools.transfer.WriteWindow;
 import io.aitta.client.AittaException;
 import java.util.ArrayList;
@@ -29,12 +29,12 @@ public final class Bench {
 
     private final BenchStore store;
     private final BenchPlan plan;
-    private final Consumer<Second> seconds;
+    private final Consumer<IntervalReport> seconds;
     private final KeySpace keys;
     private final CountDownLatch stopped = new CountDownLatch(1);
 
     /** @param seconds receives the progress once a second, on the thread that calls {@link #run} or {@link #load} */
-    public Bench(BenchStore store, BenchPlan plan, Consumer<Second> seconds) {
+    public Bench(BenchStore store, BenchPlan plan, Consumer<IntervalReport> seconds) {
         this.store = store;
         this.plan = plan;
         this.seconds = seconds;
@@ -74,7 +74,7 @@ public final class Bench {
             if (!complete && now - last >= TimeUnit.SECONDS.toNanos(1)) {
                 long done = begun - MAX_LOADING + capacity.availablePermits();
                 double rate = (done - before) / ((now - last) / 1e9);
-                seconds.accept(new Second(Phase.LOAD, (now - begin) / 1e9, done, rate, null, 0));
+                seconds.accept(new IntervalReport(Phase.LOAD, (now - begin) / 1e9, done, rate, null, 0));
                 last = now;
                 before = done;
             }
@@ -153,7 +153,7 @@ public final class Bench {
             long done = stats.succeeded();
             var latencies = stats.interval();
             double rate = (done - before) / (Math.max(1, now - last) / 1e9);
-            seconds.accept(new Second(phase, (now - begin) / 1e9, done, rate, latencies, stats.errorCount()));
+            seconds.accept(new IntervalReport(phase, (now - begin) / 1e9, done, rate, latencies, stats.errorCount()));
             last = now;
             before = done;
         }

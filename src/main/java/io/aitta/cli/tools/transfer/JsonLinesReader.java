@@ -57,7 +57,7 @@ final class JsonLinesReader implements RowReader {
         Map<String, String> fields = new HashMap<>();
         try (JsonParser json = RowFormat.JSON_FACTORY.createParser(text)) {
             if (json.nextToken() != JsonToken.START_OBJECT) {
-                throw new Row.BadRow("not a JSON object");
+                throw new Row.InvalidRowException("not a JSON object");
             }
             while (json.nextToken() == JsonToken.FIELD_NAME) {
                 String name = json.currentName();
@@ -68,16 +68,16 @@ final class JsonLinesReader implements RowReader {
                             ? token == JsonToken.VALUE_NUMBER_INT
                             : token == JsonToken.VALUE_STRING;
                     if (!right) {
-                        throw new Row.BadRow("field " + name + " is of the wrong type");
+                        throw new Row.InvalidRowException("field " + name + " is of the wrong type");
                     }
                     fields.put(name, json.getText());
                 }
             }
             if (json.nextToken() != null) {
-                throw new Row.BadRow("there is more text after the JSON object");
+                throw new Row.InvalidRowException("there is more text after the JSON object");
             }
         } catch (JsonProcessingException e) {
-            throw new Row.BadRow("not JSON: " + e.getOriginalMessage());
+            throw new Row.InvalidRowException("not JSON: " + e.getOriginalMessage());
         }
         return Row.of(fields::get);
     }

@@ -34,20 +34,20 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
      * Creates a row from the fields in a file.
      *
      * @param field returns the text of a column; null if the row does not have it
-     * @throws BadRow if a field is invalid
+     * @throws InvalidRowException if a field is invalid
      */
     static Row of(UnaryOperator<String> field) {
         String key = field.apply(RowFormat.KEY);
         String value = field.apply(RowFormat.VALUE);
         if (key == null) {
-            throw new BadRow("there is no key");
+            throw new InvalidRowException("there is no key");
         }
         if (value == null) {
-            throw new BadRow("there is no value");
+            throw new InvalidRowException("there is no value");
         }
         ByteString keyBytes = decode("key", key, RowFormat.KEY_ENCODING, field);
         if (keyBytes.isEmpty()) {
-            throw new BadRow("the key is empty; a key has at least one byte");
+            throw new InvalidRowException("the key is empty; a key has at least one byte");
         }
         return new Row(
                 keyBytes, decode("value", value, RowFormat.ENCODING, field), millis(field.apply(RowFormat.REMAINING)));
@@ -59,12 +59,12 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
             return ByteString.copyFrom(text, StandardCharsets.UTF_8);
         }
         if (!encoding.equals(BASE64)) {
-            throw new BadRow(encodingName + " is utf-8 or base64, not '" + encoding + "'");
+            throw new InvalidRowException(encodingName + " is utf-8 or base64, not '" + encoding + "'");
         }
         try {
             return ByteString.copyFrom(Base64.getDecoder().decode(text));
         } catch (IllegalArgumentException e) {
-            throw new BadRow("the " + name + " is not base64: " + e.getMessage());
+            throw new InvalidRowException("the " + name + " is not base64: " + e.getMessage());
         }
     }
 
@@ -81,14 +81,14 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
         } catch (NumberFormatException e) {
             // Reported below, together with non-positive numbers.
         }
-        throw new BadRow("remaining_millis is a whole number above 0, not '" + remaining + "'");
+        throw new InvalidRowException("remaining_millis is a whole number above 0, not '" + remaining + "'");
     }
 
     /** A row in a file is invalid. */
-    static final class BadRow extends RuntimeException {
+    static final class InvalidRowException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        BadRow(String what) {
+        InvalidRowException(String what) {
             super(what);
         }
     }

@@ -7,7 +7,7 @@ interface RowReader {
     /**
      * Returns the next row; null at the end.
      *
-     * @throws Row.BadRow if the row is invalid; the next call reads the row after it
+     * @throws Row.InvalidRowException if the row is invalid; the next call reads the row after it
      * @throws IOException if nothing more can be read
      */
     Row next() throws IOException;

@@ -37,17 +37,17 @@ public final class TableExport {
     private final Pages pages;
     private final RowFormat format;
     private final ExportFile file;
-    private final Consumer<Transferred> listener;
+    private final Consumer<ExportProgress> listener;
     private final long saveIntervalNanos;
     private volatile boolean stopped;
 
     /** @param listener receives the progress after each page */
-    public TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<Transferred> listener) {
+    public TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<ExportProgress> listener) {
         this(pages, format, file, listener, SAVE_INTERVAL_NANOS);
     }
 
     TableExport(
-            Pages pages, RowFormat format, ExportFile file, Consumer<Transferred> listener, long saveIntervalNanos) {
+            Pages pages, RowFormat format, ExportFile file, Consumer<ExportProgress> listener, long saveIntervalNanos) {
         this.pages = pages;
         this.format = format;
         this.file = file;
@@ -83,7 +83,7 @@ public final class TableExport {
             file.write(text(page));
             rows += page.entries().size();
             cursor = page.cursor();
-            listener.accept(new Transferred(rows, file.offset()));
+            listener.accept(new ExportProgress(rows, file.offset()));
             if (page.isLast()) {
                 file.complete();
                 return true;

@@ -162,7 +162,7 @@ public final class TableImport {
                 } else {
                     take(row, reader.line());
                 }
-            } catch (Row.BadRow e) {
+            } catch (Row.InvalidRowException e) {
                 if (rows < before) {
                     rows++;
                 } else {

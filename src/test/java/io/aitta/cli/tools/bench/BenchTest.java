@@ -126,13 +126,13 @@ class BenchTest {
 
     @Test
     void warmUpIsNotCounted() throws Exception {
-        var seconds = new ArrayList<BenchReport.Second>();
+        var seconds = new ArrayList<BenchReport.IntervalReport>();
         var plan = plan(Workload.READ, 1, 1, 500, BRIEF, false, KEYS, Duration.ofMillis(600));
         var bench = new Bench(store, plan, seconds::add);
         bench.load();
         var report = bench.run();
         assertThat((double) (report.operations() + report.behind())).isCloseTo(200, within(2.0));
-        assertThat(seconds).extracting(BenchReport.Second::phase).contains(Phase.WARM_UP, Phase.RUN);
+        assertThat(seconds).extracting(BenchReport.IntervalReport::phase).contains(Phase.WARM_UP, Phase.RUN);
     }
 
     @Test

@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
  * can retry it with the same number, and it is applied only once. This is transparent to clients. Each partition has
  * its own session, so that one unresponsive partition does not delay the others. Thread-safe.
  */
-final class WriteStamps {
+final class WriteSequencer {
     private static final int CLIENT_ID_BYTES = 16;
     private static final int MAX_SESSIONS = 20_000;
     /**
@@ -27,7 +27,7 @@ final class WriteStamps {
     private final LongSupplier nowMillis;
 
     /** @param nowMillis the cluster time. Partitions reject sessions whose start time is far ahead of it */
-    WriteStamps(LongSupplier nowMillis) {
+    WriteSequencer(LongSupplier nowMillis) {
         this.nowMillis = nowMillis;
     }
 

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
  * before. Operators remove a replica and add it again to replace corrupt data. The node learns of both changes from the
  * topology, maybe at the same time, and would otherwise keep the data. Not thread-safe.
  */
-final class FormerReplicas {
+final class ReplicaRemovalBarrier {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
     private static final Executor RETRY_DELAY = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
 
@@ -30,7 +30,7 @@ final class FormerReplicas {
     /** Request ids of commands that no longer have to wait. An id is removed when its command is processed again. */
     private final Set<String> gone = new HashSet<>();
 
-    FormerReplicas(SharedState shared) {
+    ReplicaRemovalBarrier(SharedState shared) {
         this.shared = shared;
     }
 

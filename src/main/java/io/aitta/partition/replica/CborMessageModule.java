@@ -38,7 +38,7 @@ import java.util.function.Function;
  * Tells Jackson how to write the types of {@link io.aitta.node.config.CborMessage messages between nodes} that are not
  * plain records. application.conf loads it.
  */
-public final class MessageTypes extends SimpleModule {
+public final class CborMessageModule extends SimpleModule {
     private static final long serialVersionUID = 1;
 
     /** Written with the name of its class. */
@@ -78,7 +78,7 @@ public final class MessageTypes extends SimpleModule {
         T read(byte[] bytes) throws IOException;
     }
 
-    public MessageTypes() {
+    public CborMessageModule() {
         addBytes(ByteString.class, ByteString::toByteArray, UnsafeByteOperations::unsafeWrap);
         addBytes(ApplyStateRecord.class, MessageLite::toByteArray, ApplyStateRecord::parseFrom);
         addBytes(StoredChanges.class, MessageLite::toByteArray, StoredChanges::parseFrom);

@@ -10,7 +10,7 @@ import java.util.Arrays;
  * <p>The replicas of a partition are spread evenly over the zones: the numbers of two zones differ by at most one,
  * unless all nodes of a zone are used.
  */
-final class ZonedShares {
+final class ZoneShares {
     private final int[] zoneOf;
     private final int[] weights;
     private final int partitions;
@@ -24,7 +24,7 @@ final class ZonedShares {
      * @param weights the weights of the nodes, above 0
      * @param replicas number of replicas of each partition, 1 to the number of nodes
      */
-    ZonedShares(int[] zoneOf, int[] weights, int replicas, int partitions) {
+    ZoneShares(int[] zoneOf, int[] weights, int replicas, int partitions) {
         this.zoneOf = zoneOf;
         this.weights = weights;
         this.partitions = partitions;

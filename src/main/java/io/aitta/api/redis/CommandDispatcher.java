@@ -22,10 +22,10 @@ import org.slf4j.LoggerFactory;
  * Finds the command of a request, checks permissions and quotas, and plans the work. Also counts the results.
  * Thread-safe.
  */
-final class Dispatch {
-    private static final Logger LOG = LoggerFactory.getLogger(Dispatch.class);
+final class CommandDispatcher {
+    private static final Logger LOG = LoggerFactory.getLogger(CommandDispatcher.class);
     /** The placeholder for unknown commands. */
-    private static final Command UNKNOWN = new Command("unknown", -1, Right.OPEN, Keys.NONE, false, Dispatch::unknown);
+    private static final Command UNKNOWN = new Command("unknown", -1, Right.OPEN, Keys.NONE, false, CommandDispatcher::unknown);
 
     private static final int ARGUMENTS_SHOWN = 128;
 
@@ -36,7 +36,7 @@ final class Dispatch {
     private final LogLimiter httpLog =
             new LogLimiter(1, count -> LOG.warn("{} more Redis connections were closed for HTTP requests", count));
 
-    Dispatch(CommandTable commands, Services services, RequestRecorder recorder) {
+    CommandDispatcher(CommandTable commands, Services services, RequestRecorder recorder) {
         this.commands = commands;
         this.services = services;
         this.recorder = recorder;

@@ -8,20 +8,20 @@ import java.util.List;
  * Splits an inline command into arguments. Double quotes allow escapes such as {@code \n} and {@code \x0a}; single
  * quotes allow only {@code \'}.
  */
-final class InlineWords {
+final class InlineCommandParser {
     private final byte[] bytes;
     private final int end;
     private final ByteArrayOutputStream word = new ByteArrayOutputStream();
     private int at;
 
-    private InlineWords(byte[] bytes, int start, int end) {
+    private InlineCommandParser(byte[] bytes, int start, int end) {
         this.bytes = bytes;
         this.at = start;
         this.end = end;
     }
 
     static List<byte[]> split(byte[] bytes, int start, int end) throws ProtocolException {
-        return new InlineWords(bytes, start, end).words();
+        return new InlineCommandParser(bytes, start, end).words();
     }
 
     private List<byte[]> words() throws ProtocolException {

@@ -3,7 +3,7 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.SafeText;
+import io.aitta.api.TextSanitizer;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.config.LimitSettings;
@@ -23,9 +23,9 @@ import java.util.zip.CRC32C;
  * @param last the last one
  * @param checksum the checksum of the table's name and the range; cursors contain it
  */
-record RangePart(KeySpan span, ByteString tag, int first, int last, int checksum) {
+record ResolvedRange(KeySpan span, ByteString tag, int first, int last, int checksum) {
     /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
-    static RangePart of(KeyRange range, TableRoutes table, LimitSettings limits) {
+    static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
         checkSize(range.getPrefix(), "prefix", limits);
         checkSize(range.getTag(), "tag", limits);
         checkSize(range.getStart(), "start", limits);
@@ -48,7 +48,7 @@ record RangePart(KeySpan span, ByteString tag, int first, int last, int checksum
             first = table.idOf(keyOf(tag != null ? tag : common.get())).partition();
             last = first;
         }
-        return new RangePart(span, common.isPresent() ? null : tag, first, last, checksum(table.name(), range));
+        return new ResolvedRange(span, common.isPresent() ? null : tag, first, last, checksum(table.name(), range));
     }
 
     /** Whether no field is set, so that the range is the whole table. */
@@ -75,7 +75,7 @@ record RangePart(KeySpan span, ByteString tag, int first, int last, int checksum
         if (common.isPresent() && !common.get().equals(tag)) {
             throw bad(
                     "range.tag",
-                    "keys that begin with the prefix have another hash tag, '" + SafeText.escaped(common.get()) + "'");
+                    "keys that begin with the prefix have another hash tag, '" + TextSanitizer.escaped(common.get()) + "'");
         }
         return tag;
     }

@@ -8,14 +8,14 @@ import org.apache.pekko.cluster.typed.Cluster;
 import org.apache.pekko.cluster.typed.Subscribe;
 
 /** The actor that feeds Pekko Cluster events and timer ticks to the {@link HealthMonitor}. */
-public final class ClusterWatch {
+public final class ClusterEventListener {
     private static final Duration TICK = Duration.ofMillis(250);
 
     private enum Tick {
         INSTANCE
     }
 
-    private ClusterWatch() {}
+    private ClusterEventListener() {}
 
     public static Behavior<Object> create(HealthMonitor monitor) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {

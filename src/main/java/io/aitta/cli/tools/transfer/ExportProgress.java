@@ -6,4 +6,4 @@ package io.aitta.cli.tools.transfer;
  * @param rows the number of rows in the file, including those written before the export was resumed
  * @param bytes the size of the file in bytes
  */
-public record Transferred(long rows, long bytes) {}
+public record ExportProgress(long rows, long bytes) {}

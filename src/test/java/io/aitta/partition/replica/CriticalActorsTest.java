@@ -12,7 +12,7 @@ import org.apache.pekko.actor.typed.Props;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.junit.jupiter.api.Test;
 
-class EssentialActorsTest {
+class CriticalActorsTest {
     private static final Behavior<String> FAILS = Behaviors.receiveMessage(message -> {
         throw new IllegalStateException("a bug, made for this test: " + message);
     });
@@ -24,26 +24,26 @@ class EssentialActorsTest {
 
     @Test
     void theNodeStopsWithAnActorThatItNeeds() throws Exception {
-        EssentialActors.start(system, FAILS, "needed", Props.empty()).tell("hello");
+        CriticalActors.start(system, FAILS, "needed", Props.empty()).tell("hello");
         awaitEnd();
-        assertThat(reason()).isEqualTo(new EssentialActors.Failed("needed"));
+        assertThat(reason()).isEqualTo(new CriticalActors.Failed("needed"));
     }
 
     @Test
     void theNodeStopsWithAnotherSystemThatItNeeds() throws Exception {
         var other = ActorSystem.create(FAILS, "other", LOCAL);
-        EssentialActors.watchSystem(system, other);
+        CriticalActors.watchSystem(system, other);
         other.tell("hello");
         awaitEnd();
-        assertThat(reason()).isEqualTo(new EssentialActors.Failed("other"));
+        assertThat(reason()).isEqualTo(new CriticalActors.Failed("other"));
     }
 
     @Test
     void theFirstReasonToStopStays() throws Exception {
-        EssentialActors.start(system, FAILS, "needed", Props.empty());
+        CriticalActors.start(system, FAILS, "needed", Props.empty());
         system.terminate();
         awaitEnd();
-        assertThat(reason()).isNotInstanceOf(EssentialActors.Failed.class);
+        assertThat(reason()).isNotInstanceOf(CriticalActors.Failed.class);
     }
 
     private void awaitEnd() throws Exception {

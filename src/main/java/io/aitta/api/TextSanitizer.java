@@ -6,12 +6,12 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 
 /** Sanitizes client-supplied text for display: limited in length, and free of control characters. */
-public final class SafeText {
+public final class TextSanitizer {
     private static final int MAX_SHOWN = 80;
     /** The maximum number of bytes that are shown. Each may take four characters. */
     private static final int BYTES_SHOWN = 40;
 
-    private SafeText() {}
+    private TextSanitizer() {}
 
     public static String shortened(String text) {
         String shown = text.length() <= MAX_SHOWN ? text : text.substring(0, MAX_SHOWN) + "...";

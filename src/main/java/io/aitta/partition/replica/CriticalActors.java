@@ -12,11 +12,11 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  * Supervises the actors that a node cannot run without. An actor that throws is stopped, and its messages are silently
  * dropped. If that happens to one of these, the whole node restarts.
  */
-public final class EssentialActors {
+public final class CriticalActors {
     /** Why the actor system has stopped. */
     public record Failed(String actor) implements CoordinatedShutdown.Reason {}
 
-    private EssentialActors() {}
+    private CriticalActors() {}
 
     /** Starts an actor that only this node uses. */
     public static <T> ActorRef<T> start(ActorSystem<?> system, Behavior<T> behavior, String name, Props props) {

@@ -5,7 +5,7 @@ import io.aitta.api.RequestContext;
 /**
  * A command of one connection, from when it is read until its reply is written. Confined to the connection's thread.
  */
-final class CommandRun {
+final class PendingCommand {
     final RequestContext context;
     /** The version of the protocol in which the reply is written. */
     final int protocol;
@@ -23,7 +23,7 @@ final class CommandRun {
     /** Null until the command is done. */
     Reply reply;
 
-    CommandRun(RequestContext context, int protocol, long bytes) {
+    PendingCommand(RequestContext context, int protocol, long bytes) {
         this.context = context;
         this.protocol = protocol;
         this.heldBytes = bytes;

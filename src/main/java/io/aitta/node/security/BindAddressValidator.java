@@ -12,8 +12,8 @@ import java.util.List;
  * Checks a node's address: it must not be open to other machines by accident, and the other nodes must be able to reach
  * it.
  */
-final class SafeBinding {
-    private SafeBinding() {}
+final class BindAddressValidator {
+    private BindAddressValidator() {}
 
     /**
      * Checks that other machines cannot reach an unprotected node by accident.

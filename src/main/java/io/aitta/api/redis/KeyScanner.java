@@ -16,7 +16,7 @@ import java.util.concurrent.CompletionStage;
  * Reads the keys of a table that can match a pattern, page by page and partition by partition. Each page is read from a
  * new snapshot. Keys that exist during the whole walk are found, others may be missed. Used by one thread at a time.
  */
-final class KeyWalk {
+final class KeyScanner {
     static final int MAX_ROWS = 8_192;
     private static final int PAGE_BYTES = 512 << 10;
 
@@ -27,7 +27,7 @@ final class KeyWalk {
     private Cursors.Position position;
 
     /** @param from the position to start from; partitions that cannot have a match are skipped */
-    KeyWalk(Request request, Glob pattern, Cursors.Position from) {
+    KeyScanner(Request request, Glob pattern, Cursors.Position from) {
         this.request = request;
         this.routes = request.table();
         byte[] prefix = pattern.prefix();

@@ -15,14 +15,14 @@ import org.jline.utils.Levenshtein;
  * The valid configuration keys, which are those in reference.conf. Without this check, a misspelt key would be ignored,
  * and the node would run with the default value.
  */
-final class KnownKeys {
+final class ConfigKeyValidator {
     private static final String ROOT = "aitta";
 
     private final ConfigObject reference;
     private final List<String> paths = new ArrayList<>();
 
     /** @param reference the merged reference.conf, resolved */
-    KnownKeys(ConfigObject reference) {
+    ConfigKeyValidator(ConfigObject reference) {
         this.reference = reference;
         collect(reference.toConfig().getObject(ROOT), ROOT);
     }

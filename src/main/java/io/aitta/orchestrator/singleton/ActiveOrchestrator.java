@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.singleton;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.membership.KnownCluster;
@@ -255,7 +256,7 @@ final class ActiveOrchestrator extends Phase {
                     + MetaStore.MAX_TOPOLOGY_BYTES + "; drop a table, or use fewer partitions or replicas";
             log().error("A change was rejected: {}", message);
             if (begun instanceof Work.Admin) {
-                reject(begun, new Rejection(Rejection.Reason.BAD_PARTITIONS, message));
+                reject(begun, new Rejection(ErrorReason.BAD_PARTITIONS, message));
             } else if (begun instanceof Work.Reconcile) {
                 reconciler.written(false);
             }

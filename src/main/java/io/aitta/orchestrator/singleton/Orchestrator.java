@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.singleton;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.node.health.ClusterHealth;
 import io.aitta.orchestrator.membership.KnownCluster;
@@ -7,7 +8,6 @@ import io.aitta.orchestrator.reconciler.Reconciler;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.agent.NodeAgents;
@@ -163,7 +163,7 @@ public final class Orchestrator {
             timers.startSingleTimer(new OrchestratorMessage.RetryNow(), settings.retryAfter());
         }
 
-        static void reject(Hello hello, Reason reason, String message) {
+        static void reject(Hello hello, ErrorReason reason, String message) {
             hello.replyTo().tell(new RegistrarMessage.JoinRejected(reason, message));
         }
 
@@ -177,14 +177,14 @@ public final class Orchestrator {
             NodeInfo node = hello.node();
             String other = hello.known().map(KnownCluster::clusterId).orElse(cluster.clusterId());
             if (!other.equals(cluster.clusterId())) {
-                reject(hello, Reason.OTHER_CLUSTER, Rejection.otherCluster(node.id(), other, cluster.clusterId()));
+                reject(hello, ErrorReason.OTHER_CLUSTER, Rejection.otherCluster(node.id(), other, cluster.clusterId()));
                 return true;
             }
             boolean isImpostor = cluster.meta().stream()
                     .anyMatch(member -> member.node().equals(node.id())
                             && !member.incarnation().equals(node.incarnation()));
             if (isImpostor) {
-                reject(hello, Reason.NODE_ID_IN_USE, TopologyState.nodeIdInUse(node.id()));
+                reject(hello, ErrorReason.NODE_ID_IN_USE, TopologyState.nodeIdInUse(node.id()));
             }
             return isImpostor;
         }
@@ -242,7 +242,7 @@ public final class Orchestrator {
             if (verdict == DuplicateDetector.Verdict.DUPLICATE) {
                 SharedState.reject(
                         hello,
-                        Reason.NODE_ID_IN_USE,
+                        ErrorReason.NODE_ID_IN_USE,
                         "node " + hello.node().id() + " is already running at "
                                 + olderProcess.orElseThrow().endpoint()
                                 + "; stop it first, or start this one with another data directory and --node-id");

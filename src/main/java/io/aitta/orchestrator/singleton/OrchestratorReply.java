@@ -25,36 +25,8 @@ public sealed interface OrchestratorReply extends CborMessage {
 
     /** Nothing happened. */
     record Rejected(ErrorReason reason, String message) implements OrchestratorReply {
-        /** Translates the rejection of an admin command. The topology rules are pure, and do not know the API. */
         public static Rejected of(Rejection rejection) {
-            ErrorReason reason =
-                    switch (rejection.reason()) {
-                        case TABLE_EXISTS -> ErrorReason.TABLE_EXISTS;
-                        case BAD_TABLE_NAME -> ErrorReason.BAD_TABLE_NAME;
-                        case BAD_PARTITIONS -> ErrorReason.BAD_PARTITIONS;
-                        case BAD_REPLICAS -> ErrorReason.BAD_REPLICAS;
-                        case NOT_ENOUGH_NODES -> ErrorReason.NOT_ENOUGH_NODES;
-                        case TABLE_NOT_FOUND -> ErrorReason.TABLE_NOT_FOUND;
-                        case TABLE_PROTECTED -> ErrorReason.TABLE_PROTECTED;
-                        case NODE_NOT_FOUND -> ErrorReason.NODE_NOT_FOUND;
-                        case NODE_NOT_UP -> ErrorReason.NODE_NOT_UP;
-                        case NODE_IS_UP -> ErrorReason.NODE_IS_UP;
-                        case NODE_NOT_EMPTY -> ErrorReason.NODE_NOT_EMPTY;
-                        case BAD_WEIGHT -> ErrorReason.BAD_WEIGHT;
-                        case BAD_ZONE -> ErrorReason.BAD_ZONE;
-                        case PARTITION_NOT_FOUND -> ErrorReason.PARTITION_NOT_FOUND;
-                        case NOT_A_REPLICA -> ErrorReason.NOT_A_REPLICA;
-                        case ALREADY_A_REPLICA -> ErrorReason.ALREADY_A_REPLICA;
-                        case MOVE_IN_PROGRESS -> ErrorReason.MOVE_IN_PROGRESS;
-                        case MOVE_NOT_FOUND -> ErrorReason.MOVE_NOT_FOUND;
-                        case MOVE_NOT_CANCELLABLE -> ErrorReason.MOVE_NOT_CANCELLABLE;
-                        case STALE_EPOCH -> ErrorReason.STALE_EPOCH;
-                        case QUORUM_AT_RISK -> ErrorReason.QUORUM_AT_RISK;
-                        case RECOVERY_NOT_NEEDED -> ErrorReason.RECOVERY_NOT_NEEDED;
-                        case NODE_ID_IN_USE, OTHER_CLUSTER, NODE_REMOVED ->
-                            throw new IllegalArgumentException("only a joining node gets " + rejection);
-                    };
-            return new Rejected(reason, rejection.message());
+            return new Rejected(rejection.reason(), rejection.message());
         }
 
         /**

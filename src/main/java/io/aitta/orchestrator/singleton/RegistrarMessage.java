@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.singleton;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.node.config.CborMessage;
 import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.topology.Rejection;
@@ -11,7 +12,7 @@ public sealed interface RegistrarMessage {
     record Welcome(KnownCluster cluster) implements RegistrarMessage, CborMessage {}
 
     /** The node must not run with its current identity or data. */
-    record JoinRejected(Rejection.Reason reason, String message) implements RegistrarMessage, CborMessage {}
+    record JoinRejected(ErrorReason reason, String message) implements RegistrarMessage, CborMessage {}
 
     // Messages that the registrar sends to itself.
 

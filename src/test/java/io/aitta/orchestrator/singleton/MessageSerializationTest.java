@@ -85,7 +85,7 @@ class MessageSerializationTest {
         survives(new OrchestratorReply.Status(OptionalInt.of(1), List.of(shortage)));
         survives(new NodeAgents.DiskUsage(-1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7))));
         survives(new RegistrarMessage.Welcome(cluster()));
-        survives(new RegistrarMessage.JoinRejected(Rejection.Reason.NODE_REMOVED, "sentence"));
+        survives(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "sentence"));
     }
 
     private void survives(Object message) {

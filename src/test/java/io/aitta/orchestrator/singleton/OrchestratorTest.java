@@ -25,7 +25,6 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
@@ -164,7 +163,7 @@ class OrchestratorTest {
         var other = new KnownCluster("other", List.of(new KnownCluster.MetaMember(new NodeId("n9"), "i")));
         come(orchestrator, "n2", other);
         JoinRejected rejected = rejection();
-        assertThat(rejected.reason()).isEqualTo(Reason.OTHER_CLUSTER);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.OTHER_CLUSTER);
         assertThat(rejected.message())
                 .contains("other")
                 .contains(cluster.clusterId())
@@ -187,7 +186,7 @@ class OrchestratorTest {
         second.tell(new Hello(node("n3"), FakeHealth.addressOf("n3"), Optional.of(other), stray.getRef()));
         come(second, "n1", cluster);
         come(second, "n2", cluster);
-        assertThat(stray.expectMessageClass(JoinRejected.class).reason()).isEqualTo(Reason.OTHER_CLUSTER);
+        assertThat(stray.expectMessageClass(JoinRejected.class).reason()).isEqualTo(ErrorReason.OTHER_CLUSTER);
         assertThat(current().clusterId()).isEqualTo(cluster.clusterId());
     }
 
@@ -203,7 +202,7 @@ class OrchestratorTest {
         for (String id : List.of("n1", "n2")) {
             var wiped = NodeInfo.unregistered(new NodeId(id), "fresh", "h", 1, 2, 3, "z", 1);
             orchestrator.tell(new Hello(wiped, FakeHealth.addressOf(id), Optional.empty(), registrar.getRef()));
-            assertThat(rejection().reason()).isEqualTo(Reason.NODE_ID_IN_USE);
+            assertThat(rejection().reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
         }
         assertThat(current().epoch()).isEqualTo(new Epoch(2));
     }
@@ -582,7 +581,7 @@ class OrchestratorTest {
         requester.expectMessageClass(Done.class);
         assertThat(current().node(new NodeId("n2"))).isEmpty();
         come(orchestrator, "n2", cluster());
-        assertThat(rejection().reason()).isEqualTo(Reason.NODE_REMOVED);
+        assertThat(rejection().reason()).isEqualTo(ErrorReason.NODE_REMOVED);
     }
 
     @Test
@@ -843,7 +842,7 @@ class OrchestratorTest {
         registrar.awaitAssert(Duration.ofSeconds(5), Duration.ofMillis(100), () -> {
             hello.run();
             var rejected = registrar.expectMessageClass(JoinRejected.class, Duration.ofMillis(100));
-            assertThat(rejected.reason()).isEqualTo(Reason.NODE_ID_IN_USE);
+            assertThat(rejected.reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
             assertThat(rejected.message()).contains("already running at n1:7401");
             return null;
         });

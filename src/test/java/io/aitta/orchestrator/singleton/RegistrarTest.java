@@ -2,6 +2,7 @@ package io.aitta.orchestrator.singleton;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.node.health.FakeHealth;
@@ -10,7 +11,6 @@ import io.aitta.orchestrator.membership.KnownCluster.MetaMember;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -104,7 +104,7 @@ class RegistrarTest {
         hello();
         // Without this, the directory could be deleted while the registrar writes to it.
         awaitTold(2);
-        registrar.tell(new RegistrarMessage.JoinRejected(Reason.NODE_REMOVED, "gone"));
+        registrar.tell(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "gone"));
         orchestrator.awaitAssert(() -> {
             assertThat(rejections).containsExactly("NODE_REMOVED: gone");
             return null;

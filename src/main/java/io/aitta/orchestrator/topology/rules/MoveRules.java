@@ -2,6 +2,7 @@ package io.aitta.orchestrator.topology.rules;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -10,7 +11,6 @@ import io.aitta.orchestrator.topology.Moves;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -45,7 +45,7 @@ final class MoveRules {
         Move inProgress = topology.moves().byPartition().get(partition.id());
         if (inProgress != null) {
             throw new Validation.Rejected(
-                    Reason.MOVE_IN_PROGRESS,
+                    ErrorReason.MOVE_IN_PROGRESS,
                     Validation.name(partition.id()) + " has a move in progress, number " + inProgress.id()
                             + "; wait until it is over, or cancel it");
         }
@@ -79,18 +79,18 @@ final class MoveRules {
     private static void checkNodes(PartitionInfo partition, Optional<NodeId> from, Optional<NodeId> to) {
         Validation.rejectIf(
                 from.isEmpty() && to.isEmpty(),
-                Reason.NODE_NOT_FOUND,
+                ErrorReason.NODE_NOT_FOUND,
                 "no node is named; name the node that loses its replica of " + Validation.name(partition.id())
                         + ", the node that gets one, or both");
         Validation.rejectIf(
                 from.equals(to),
-                Reason.ALREADY_A_REPLICA,
+                ErrorReason.ALREADY_A_REPLICA,
                 "a node cannot give its replica of " + Validation.name(partition.id())
                         + " to itself; name another one");
         from.ifPresent(node -> Validation.requireReplica(partition, node));
         to.flatMap(partition::replica).ifPresent(held -> {
             throw new Validation.Rejected(
-                    Reason.ALREADY_A_REPLICA,
+                    ErrorReason.ALREADY_A_REPLICA,
                     "node " + held.node() + " holds a replica of " + Validation.name(partition.id()) + " already"
                             + (held.role() == ReplicaInfo.Role.LEARNER ? ", a learner" : "")
                             + "; choose a node that holds none");
@@ -102,7 +102,7 @@ final class MoveRules {
         int alike = (isVoter ? partition.voters() : partition.learners()).size();
         Validation.rejectIf(
                 move.to().isPresent() && move.from().isEmpty() && alike >= TopologyState.MAX_REPLICAS,
-                Reason.BAD_REPLICAS,
+                ErrorReason.BAD_REPLICAS,
                 Validation.name(partition.id()) + " has " + alike + " " + (isVoter ? "voters" : "learners")
                         + ", which is the maximum; remove one first");
     }
@@ -116,16 +116,16 @@ final class MoveRules {
         String name = Validation.name(partition.id());
         Validation.rejectIf(
                 after.isEmpty(),
-                Reason.QUORUM_AT_RISK,
+                ErrorReason.QUORUM_AT_RISK,
                 name + " would be left without a voter; add one on another node first");
         Validation.rejectIf(
                 !isMajority(voters, up),
-                Reason.QUORUM_AT_RISK,
+                ErrorReason.QUORUM_AT_RISK,
                 name + " has no majority now: " + countIn(voters, up) + " of " + voters.size()
                         + " voters are up; bring one back first");
         Validation.rejectIf(
                 !isMajority(after, up),
-                Reason.QUORUM_AT_RISK,
+                ErrorReason.QUORUM_AT_RISK,
                 name + " would depend on nodes that are down: " + countIn(after, up) + " of " + after.size()
                         + " voters would be up, no majority; bring one back first, or remove one that is down");
     }
@@ -195,7 +195,7 @@ final class MoveRules {
                 && move.to().filter(partition.voters()::contains).isPresent();
         if (isPromoted) {
             throw new Validation.Rejected(
-                    Reason.MOVE_NOT_CANCELLABLE,
+                    ErrorReason.MOVE_NOT_CANCELLABLE,
                     "move " + move.id() + " cannot be cancelled any more: node "
                             + move.to().get() + " is a voter already; wait until it is over, and move the replica"
                             + " back");
@@ -208,12 +208,12 @@ final class MoveRules {
     private static Validation.Rejected isOver(Moves moves, long id) {
         if (id <= 0 || id > moves.begun()) {
             return new Validation.Rejected(
-                    Reason.MOVE_NOT_FOUND,
+                    ErrorReason.MOVE_NOT_FOUND,
                     "there is no move " + Long.toUnsignedString(id) + "; list the migrations to see those in progress");
         }
         String how = moves.ended(id).map(ended -> " (" + ended.outcome() + ")").orElse("");
         return new Validation.Rejected(
-                Reason.MOVE_NOT_CANCELLABLE, "move " + id + " is over" + how + "; to undo it, move the replica back");
+                ErrorReason.MOVE_NOT_CANCELLABLE, "move " + id + " is over" + how + "; to undo it, move the replica back");
     }
 
     /** Restores the wanted number of replicas, if the admin command for a move has changed it. */

@@ -1,11 +1,11 @@
 package io.aitta.orchestrator.topology.rules;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.UnmovableReplicas;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
@@ -30,7 +30,7 @@ final class NodeRules {
     static void checkZone(String zone) {
         Validation.rejectIf(
                 !ZONE.matcher(zone).matches(),
-                Reason.BAD_ZONE,
+                ErrorReason.BAD_ZONE,
                 "zone '" + zone + "' is not 1 to 64 characters of a-z, A-Z, 0-9, '-', '_' and '.'");
     }
 
@@ -39,7 +39,7 @@ final class NodeRules {
         for (RemovedNodeRecord removed : topology.removed()) {
             Validation.rejectIf(
                     removed.getIncarnation().equals(node.incarnation()),
-                    Reason.NODE_REMOVED,
+                    ErrorReason.NODE_REMOVED,
                     "node " + removed.getNode() + " was removed from the cluster in epoch " + removed.getRemovedEpoch()
                             + " and its data directory is out of date; to use it again, start it with an empty data"
                             + " directory");
@@ -50,7 +50,7 @@ final class NodeRules {
         }
         Validation.rejectIf(
                 !known.incarnation().equals(node.incarnation()),
-                Reason.NODE_ID_IN_USE,
+                ErrorReason.NODE_ID_IN_USE,
                 TopologyState.nodeIdInUse(node.id()));
         var changed = node.withOverridesOf(known);
         var next = topology.toBuilder();
@@ -68,7 +68,7 @@ final class NodeRules {
         NodeInfo node = Validation.node(topology, set.node());
         Validation.rejectIf(
                 set.weight() < 0 || set.weight() > NodeInfo.MAX_WEIGHT,
-                Reason.BAD_WEIGHT,
+                ErrorReason.BAD_WEIGHT,
                 "a node has a weight of 0 to " + NodeInfo.MAX_WEIGHT + ", not "
                         + Integer.toUnsignedString(set.weight()));
         return overridden(topology, node, node.withWeight(set.weight()));
@@ -87,13 +87,13 @@ final class NodeRules {
                 .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && takesReplicas(other));
         Validation.rejectIf(
                 !somebody,
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 "node " + drain.node() + " is the last one that can hold replicas; start another one first, or undrain"
                         + " one (it must be up and have a weight above 0)");
         Topology after =
                 topology.toBuilder().put(node.drained(Optional.empty())).preview();
         UnmovableReplicas.added(topology, after, now.up()).ifPresent(unmovable -> {
-            throw new Validation.Rejected(Reason.NOT_ENOUGH_NODES, unmovableMessage(drain.node(), unmovable));
+            throw new Validation.Rejected(ErrorReason.NOT_ENOUGH_NODES, unmovableMessage(drain.node(), unmovable));
         });
         return overridden(topology, node, node.drained(drain.replacement()));
     }
@@ -103,13 +103,13 @@ final class NodeRules {
         NodeInfo node = Validation.node(topology, replacement);
         Validation.rejectIf(
                 replacement.equals(drain.node()),
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 "node " + replacement + " cannot take its own place; name another node, or none");
         Validation.requireUp(replacement, up);
         Validation.requireNotDraining(node);
         Validation.rejectIf(
                 node.weight() == 0,
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 "node " + replacement + " has weight 0 and takes no replicas; give it a weight first, or choose"
                         + " another one");
     }
@@ -144,7 +144,7 @@ final class NodeRules {
         NodeInfo node = Validation.node(topology, id);
         Validation.rejectIf(
                 topology.nodes().size() == 1,
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 "node " + id + " is the last one of the cluster and cannot be removed");
         int held = topology.partitionsOn(id).size();
         if (held == 0) {
@@ -152,19 +152,19 @@ final class NodeRules {
         }
         Validation.rejectIf(
                 !remove.force(),
-                Reason.NODE_NOT_EMPTY,
+                ErrorReason.NODE_NOT_EMPTY,
                 "node " + id + " holds " + held + " replica(s); drain it and wait until it is empty, or use --force if"
                         + " it is gone for good");
         Validation.rejectIf(
                 now.up().contains(id),
-                Reason.NODE_IS_UP,
+                ErrorReason.NODE_IS_UP,
                 "node " + id + " is up and holds " + held + " replica(s); drain it and remove it when it is empty, or"
                         + " stop it first");
         Validation.rejectIf(
                 topology.partition(PartitionId.META)
                         .filter(meta -> meta.voters().equals(List.of(id)))
                         .isPresent(),
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 "node " + id + " alone holds the topology (table '_meta'); without it the cluster cannot be changed any"
                         + " more: start it again");
         return overridden(topology, node, node.declaredLost());

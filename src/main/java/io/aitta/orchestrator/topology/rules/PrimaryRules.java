@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.topology.rules;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -7,7 +8,6 @@ import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Primary;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
@@ -70,7 +70,7 @@ final class PrimaryRules {
             Validation.requireReplica(partition, preference.primary());
             Validation.rejectIf(
                     !partition.voters().contains(preference.primary()),
-                    Reason.NOT_A_REPLICA,
+                    ErrorReason.NOT_A_REPLICA,
                     "node " + preference.primary() + " holds " + Validation.name(partition.id())
                             + " as a learner, which cannot be primary; choose a voter: "
                             + Validation.names(partition.voters()));
@@ -97,7 +97,7 @@ final class PrimaryRules {
                 partition.replicas().stream().map(ReplicaInfo::node).toList();
         Validation.rejectIf(
                 recover.survivors().isEmpty(),
-                Reason.NOT_A_REPLICA,
+                ErrorReason.NOT_A_REPLICA,
                 Validation.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
                         + namesOfUp(holders, now.up()));
         // The learner of a move may or may not have become a voter, so the group may have lost either majority.
@@ -108,7 +108,7 @@ final class PrimaryRules {
         }
         Validation.rejectIf(
                 MoveRules.isMajority(partition.voters(), now.up()) && MoveRules.isMajority(voters, now.up()),
-                Reason.RECOVERY_NOT_NEEDED,
+                ErrorReason.RECOVERY_NOT_NEEDED,
                 Validation.name(partition.id()) + " has a majority of voters that are up ("
                         + namesOfUp(partition.voters(), now.up()) + " of " + Validation.names(partition.voters())
                         + ") and needs no recovery");

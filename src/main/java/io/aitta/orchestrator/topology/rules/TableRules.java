@@ -2,13 +2,13 @@ package io.aitta.orchestrator.topology.rules;
 
 import static io.aitta.orchestrator.topology.rules.Descriptions.count;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.Placement;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
@@ -36,14 +36,14 @@ final class TableRules {
     static TopologyBuilder create(Topology topology, AdminCommand.CreateTable create, ByAdmin now) {
         String name = create.name();
         int partitions = create.partitions().orElse(now.defaults().partitions());
-        Validation.rejectIf(!TABLE_NAME.matcher(name).matches(), Reason.BAD_TABLE_NAME, badName(name));
+        Validation.rejectIf(!TABLE_NAME.matcher(name).matches(), ErrorReason.BAD_TABLE_NAME, badName(name));
         Validation.rejectIf(
                 topology.table(name).isPresent(),
-                Reason.TABLE_EXISTS,
+                ErrorReason.TABLE_EXISTS,
                 "table '" + name + "' exists already; drop it first or choose another name");
         Validation.rejectIf(
                 partitions < 1 || partitions > TopologyState.MAX_PARTITIONS,
-                Reason.BAD_PARTITIONS,
+                ErrorReason.BAD_PARTITIONS,
                 "a table has 1 to " + TopologyState.MAX_PARTITIONS + " partitions, not "
                         + Integer.toUnsignedString(partitions));
         create.replicas().ifPresent(TableRules::checkReplicas);
@@ -60,7 +60,7 @@ final class TableRules {
                 topology.tables().size() >= TopologyState.MAX_TABLES
                         || topology.partitionCount() + partitions > TopologyState.MAX_PARTITIONS_OF_CLUSTER
                         || tooMany(topology, (long) partitions * wanted),
-                Reason.BAD_PARTITIONS,
+                ErrorReason.BAD_PARTITIONS,
                 "the cluster would have more than " + TopologyState.MAX_TABLES + " tables, or "
                         + TopologyState.MAX_PARTITIONS_OF_CLUSTER + " partitions or "
                         + TopologyState.MAX_REPLICAS_OF_CLUSTER
@@ -107,7 +107,7 @@ final class TableRules {
         checkReplicas(set.replicas());
         Validation.rejectIf(
                 isMeta && set.replicas() % 2 == 0,
-                Reason.BAD_REPLICAS,
+                ErrorReason.BAD_REPLICAS,
                 "table '_meta' has 1, 3, 5 or 7 replicas, not " + set.replicas()
                         + "; an odd number tolerates as many failures with fewer replicas");
         // Fewer replicas need no additional nodes.
@@ -139,7 +139,7 @@ final class TableRules {
         NodeRules.checkZone(set.zone());
         Validation.rejectIf(
                 set.count() < 0 || set.count() > TopologyState.MAX_REPLICAS,
-                Reason.BAD_REPLICAS,
+                ErrorReason.BAD_REPLICAS,
                 "a partition has 0 to " + TopologyState.MAX_REPLICAS + " learners in a zone, not "
                         + Integer.toUnsignedString(set.count()));
         int before = table.learners().getOrDefault(set.zone(), 0);
@@ -170,11 +170,11 @@ final class TableRules {
                 .count();
         Validation.rejectIf(
                 !zones.contains(set.zone()),
-                Reason.BAD_ZONE,
+                ErrorReason.BAD_ZONE,
                 "no node is in zone '" + set.zone() + "'; zones with nodes: " + String.join(", ", zones));
         Validation.rejectIf(
                 there < set.count(),
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 set.count() + " learner(s) of a partition need as many nodes in zone '" + set.zone()
                         + "'; usable nodes there (weight above 0, not being drained): " + there
                         + "; start more nodes there or ask for fewer");
@@ -183,7 +183,7 @@ final class TableRules {
     private static void checkReplicas(int replicas) {
         Validation.rejectIf(
                 replicas < 1 || replicas > TopologyState.MAX_REPLICAS,
-                Reason.BAD_REPLICAS,
+                ErrorReason.BAD_REPLICAS,
                 "a partition has 1 to " + TopologyState.MAX_REPLICAS + " replicas, not "
                         + Integer.toUnsignedString(replicas));
     }
@@ -191,7 +191,7 @@ final class TableRules {
     private static void checkNodes(String table, int replicas, List<NodeId> usable) {
         Validation.rejectIf(
                 usable.size() < replicas,
-                Reason.NOT_ENOUGH_NODES,
+                ErrorReason.NOT_ENOUGH_NODES,
                 "table '" + table + "' needs " + replicas + " node(s) for " + replicas + " replica(s); up, not being"
                         + " drained and with a weight above 0: "
                         + (usable.isEmpty() ? "none" : usable.size() + " (" + Validation.names(usable) + ")")
@@ -201,7 +201,7 @@ final class TableRules {
     private static void checkMore(Topology topology, TableInfo table, int more) {
         Validation.rejectIf(
                 tooMany(topology, (long) table.partitions() * more),
-                Reason.BAD_REPLICAS,
+                ErrorReason.BAD_REPLICAS,
                 "the cluster would have more than " + TopologyState.MAX_REPLICAS_OF_CLUSTER
                         + " replicas in all tables; ask for fewer or drop a table");
     }

@@ -1,11 +1,11 @@
 package io.aitta.orchestrator.topology.rules;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -22,9 +22,9 @@ final class Validation {
     static final class Rejected extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        private final Reason reason;
+        private final ErrorReason reason;
 
-        Rejected(Reason reason, String message) {
+        Rejected(ErrorReason reason, String message) {
             super(message, null, false, false);
             this.reason = reason;
         }
@@ -34,7 +34,7 @@ final class Validation {
         }
     }
 
-    static void rejectIf(boolean wrong, Reason reason, String message) {
+    static void rejectIf(boolean wrong, ErrorReason reason, String message) {
         if (wrong) {
             throw new Rejected(reason, message);
         }
@@ -44,13 +44,13 @@ final class Validation {
     static void requireEpoch(Topology topology, OptionalLong expected) {
         rejectIf(
                 expected.isPresent() && expected.getAsLong() != topology.epoch().value(),
-                Reason.STALE_EPOCH,
+                ErrorReason.STALE_EPOCH,
                 "the request is for epoch " + Long.toUnsignedString(expected.orElse(0))
                         + ", but the topology is at epoch " + topology.epoch() + " now; read it again");
     }
 
     static TableInfo table(Topology topology, String name) {
-        rejectIf(topology.table(name).isEmpty(), Reason.TABLE_NOT_FOUND, "there is no table '" + name + "'");
+        rejectIf(topology.table(name).isEmpty(), ErrorReason.TABLE_NOT_FOUND, "there is no table '" + name + "'");
         return topology.table(name).orElseThrow();
     }
 
@@ -58,7 +58,7 @@ final class Validation {
     static TableInfo ordinaryTable(Topology topology, String name, String how) {
         rejectIf(
                 name.startsWith("_"),
-                Reason.TABLE_PROTECTED,
+                ErrorReason.TABLE_PROTECTED,
                 "table '" + name + "' is a system table and cannot be " + how);
         return table(topology, name);
     }
@@ -67,7 +67,7 @@ final class Validation {
         int partitions = table(topology, name).partitions();
         rejectIf(
                 number < 0 || number >= partitions,
-                Reason.PARTITION_NOT_FOUND,
+                ErrorReason.PARTITION_NOT_FOUND,
                 "table '" + name + "' has "
                         + (partitions == 1 ? "partition 0 only" : "partitions 0 to " + (partitions - 1)) + ", not "
                         + number);
@@ -78,13 +78,13 @@ final class Validation {
         PartitionInfo partition = partition(topology, id.table(), id.partition());
         rejectIf(
                 !partition.id().equals(id),
-                Reason.TABLE_NOT_FOUND,
+                ErrorReason.TABLE_NOT_FOUND,
                 "table '" + id.table() + "' was dropped and created again; read the topology again");
         return partition;
     }
 
     static NodeInfo node(Topology topology, NodeId node) {
-        rejectIf(topology.node(node).isEmpty(), Reason.NODE_NOT_FOUND, noNodeMessage(topology, node));
+        rejectIf(topology.node(node).isEmpty(), ErrorReason.NODE_NOT_FOUND, noNodeMessage(topology, node));
         return topology.node(node).orElseThrow();
     }
 
@@ -104,14 +104,14 @@ final class Validation {
     static void requireUp(NodeId node, Set<NodeId> up) {
         rejectIf(
                 !up.contains(node),
-                Reason.NODE_NOT_UP,
+                ErrorReason.NODE_NOT_UP,
                 "node " + node + " cannot be reached now; start it first, or choose another one");
     }
 
     static void requireNotDraining(NodeInfo node) {
         rejectIf(
                 node.draining(),
-                Reason.NODE_NOT_UP,
+                ErrorReason.NODE_NOT_UP,
                 "node " + node.id()
                         + " is being drained and takes no replicas; undrain it first, or choose another one");
     }
@@ -119,7 +119,7 @@ final class Validation {
     static void requireReplica(PartitionInfo partition, NodeId node) {
         rejectIf(
                 !partition.isHeldBy(node),
-                Reason.NOT_A_REPLICA,
+                ErrorReason.NOT_A_REPLICA,
                 "node " + node + " holds no replica of " + name(partition.id()) + "; the nodes that hold one are "
                         + names(partition.replicas().stream()
                                 .map(ReplicaInfo::node)

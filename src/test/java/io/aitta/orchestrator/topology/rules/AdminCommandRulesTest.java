@@ -2,12 +2,12 @@ package io.aitta.orchestrator.topology.rules;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import java.util.List;
@@ -41,21 +41,21 @@ class AdminCommandRulesTest {
 
     @Test
     void whatIsNotThereIsNamed() {
-        assertRejected(new AdminCommand.PreferPrimary("u", 0, N1), Reason.TABLE_NOT_FOUND, "'u'");
-        assertRejected(new AdminCommand.PreferPrimary("t", 2, N1), Reason.PARTITION_NOT_FOUND, "0 to 1, not 2");
-        assertRejected(new AdminCommand.RecoverPartition("t", -1, List.of(N1)), Reason.PARTITION_NOT_FOUND, "not -1");
-        assertRejected(new AdminCommand.PreferPrimary("t", 1, N3), Reason.NOT_A_REPLICA, "n3");
-        assertRejected(new AdminCommand.PreferPrimary("t", 0, N3), Reason.NODE_NOT_UP, "n3");
+        assertRejected(new AdminCommand.PreferPrimary("u", 0, N1), ErrorReason.TABLE_NOT_FOUND, "'u'");
+        assertRejected(new AdminCommand.PreferPrimary("t", 2, N1), ErrorReason.PARTITION_NOT_FOUND, "0 to 1, not 2");
+        assertRejected(new AdminCommand.RecoverPartition("t", -1, List.of(N1)), ErrorReason.PARTITION_NOT_FOUND, "not -1");
+        assertRejected(new AdminCommand.PreferPrimary("t", 1, N3), ErrorReason.NOT_A_REPLICA, "n3");
+        assertRejected(new AdminCommand.PreferPrimary("t", 0, N3), ErrorReason.NODE_NOT_UP, "n3");
     }
 
     @Test
     void aCommandForAnotherEpochAndAnEmptyMoveAreRejected() {
-        assertRejected(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.of(6)), Reason.STALE_EPOCH, "epoch 7");
-        assertRejected(move(Optional.of(N1), Optional.of(N3), OptionalLong.of(-1)), Reason.STALE_EPOCH, "epoch 7");
+        assertRejected(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.of(6)), ErrorReason.STALE_EPOCH, "epoch 7");
+        assertRejected(move(Optional.of(N1), Optional.of(N3), OptionalLong.of(-1)), ErrorReason.STALE_EPOCH, "epoch 7");
         assertRejected(
-                move(Optional.empty(), Optional.empty(), OptionalLong.empty()), Reason.NODE_NOT_FOUND, "or both");
+                move(Optional.empty(), Optional.empty(), OptionalLong.empty()), ErrorReason.NODE_NOT_FOUND, "or both");
         assertRejected(
-                move(Optional.of(N1), Optional.of(N1), OptionalLong.empty()), Reason.ALREADY_A_REPLICA, "itself");
+                move(Optional.of(N1), Optional.of(N1), OptionalLong.empty()), ErrorReason.ALREADY_A_REPLICA, "itself");
     }
 
     private static AdminCommand move(Optional<NodeId> from, Optional<NodeId> to, OptionalLong expected) {
@@ -66,7 +66,7 @@ class AdminCommandRulesTest {
         return TopologyState.decide(TOPOLOGY, TopologyDriver.byAdmin(command, UP));
     }
 
-    private static void assertRejected(AdminCommand command, Reason reason, String said) {
+    private static void assertRejected(AdminCommand command, ErrorReason reason, String said) {
         var rejection = ((Decision.Rejected) decide(command)).rejection();
         assertThat(rejection.reason()).isEqualTo(reason);
         assertThat(rejection.message()).contains(said);

@@ -9,6 +9,7 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.Planner;
@@ -29,7 +30,6 @@ import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Preference;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo.Role;
 import io.aitta.orchestrator.topology.Topology;
@@ -119,14 +119,14 @@ class MoveRulesTest {
     @Test
     void aMoveThatIsOverOrFarOrUnknownIsNotCancelled() {
         Rejection unknown = cluster.rejected(new CancelMove(1));
-        assertThat(unknown.reason()).isEqualTo(Reason.MOVE_NOT_FOUND);
-        assertThat(cluster.rejected(new CancelMove(0)).reason()).isEqualTo(Reason.MOVE_NOT_FOUND);
+        assertThat(unknown.reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
+        assertThat(cluster.rejected(new CancelMove(0)).reason()).isEqualTo(ErrorReason.MOVE_NOT_FOUND);
         cluster.accept(migrate(0, "n1", "n4"));
         cluster.accept(new ReportPromoted(List.of(new Preference(cluster.id("default", 0), id("n4")))));
         assertThat(cluster.rejected(new CancelMove(1)).message()).contains("n4 is a voter already");
         cluster.accept(end(1, Outcome.DONE));
         Rejection over = cluster.rejected(new CancelMove(1));
-        assertThat(over.reason()).isEqualTo(Reason.MOVE_NOT_CANCELLABLE);
+        assertThat(over.reason()).isEqualTo(ErrorReason.MOVE_NOT_CANCELLABLE);
         assertThat(over.message()).contains("is over (DONE)");
     }
 
@@ -137,7 +137,7 @@ class MoveRulesTest {
             cluster.accept(end(i + 1, Outcome.FAILED));
         }
         assertThat(cluster.topology().moves().ended()).hasSize(Moves.ENDED_KEPT);
-        assertThat(cluster.rejected(new CancelMove(1)).reason()).isEqualTo(Reason.MOVE_NOT_CANCELLABLE);
+        assertThat(cluster.rejected(new CancelMove(1)).reason()).isEqualTo(ErrorReason.MOVE_NOT_CANCELLABLE);
     }
 
     @Test
@@ -301,27 +301,27 @@ class MoveRulesTest {
     @Test
     void nonsenseIsRejectedAndNothingChanges() {
         Topology before = cluster.topology();
-        assertThat(reason(migrate(0, "n9", "n4"))).isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(reason(migrate(0, "n1", "n9"))).isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(reason(migrate(0, "n5", "n4"))).isEqualTo(Reason.NOT_A_REPLICA);
-        assertThat(reason(migrate(0, "n1", "n2"))).isEqualTo(Reason.ALREADY_A_REPLICA);
-        assertThat(reason(migrate(0, "n1", "n1"))).isEqualTo(Reason.ALREADY_A_REPLICA);
-        assertThat(reason(migrate(16, "n1", "n4"))).isEqualTo(Reason.PARTITION_NOT_FOUND);
+        assertThat(reason(migrate(0, "n9", "n4"))).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(reason(migrate(0, "n1", "n9"))).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(reason(migrate(0, "n5", "n4"))).isEqualTo(ErrorReason.NOT_A_REPLICA);
+        assertThat(reason(migrate(0, "n1", "n2"))).isEqualTo(ErrorReason.ALREADY_A_REPLICA);
+        assertThat(reason(migrate(0, "n1", "n1"))).isEqualTo(ErrorReason.ALREADY_A_REPLICA);
+        assertThat(reason(migrate(16, "n1", "n4"))).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
         assertThat(cluster.rejected(migrate(16, "n1", "n4")).message()).contains("0 to 15, not 16");
         assertThat(reason(new MoveReplica("none", 0, Optional.of(id("n1")), NOBODY, false, ANY_EPOCH)))
-                .isEqualTo(Reason.TABLE_NOT_FOUND);
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         var former = new Preference(new PartitionId("default", 99, 0), id("n1"));
         assertThat(reason(new PreferPrimaries(List.of(former))))
                 .as("a table of that name that was dropped")
-                .isEqualTo(Reason.TABLE_NOT_FOUND);
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         assertThat(reason(new MoveReplica("default", 0, NOBODY, NOBODY, false, ANY_EPOCH)))
-                .isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(reason(inEpoch(2))).isEqualTo(Reason.STALE_EPOCH);
+                .isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(reason(inEpoch(2))).isEqualTo(ErrorReason.STALE_EPOCH);
         assertThat(cluster.topology()).isSameAs(before);
 
         cluster.accept(inEpoch(before.epoch().value()));
         Rejection second = cluster.rejected(migrate(0, "n2", "n5"));
-        assertThat(second.reason()).isEqualTo(Reason.MOVE_IN_PROGRESS);
+        assertThat(second.reason()).isEqualTo(ErrorReason.MOVE_IN_PROGRESS);
         assertThat(second.message()).contains("number 1");
     }
 
@@ -329,7 +329,7 @@ class MoveRulesTest {
     void aTargetMustBeUpAndNotBeDrained() {
         assertThat(cluster.rejected(byAdmin(migrate(0, "n1", "n4"), cluster.upBut("n4")))
                         .reason())
-                .isEqualTo(Reason.NODE_NOT_UP);
+                .isEqualTo(ErrorReason.NODE_NOT_UP);
         cluster.accept(new DrainNode(id("n4"), Optional.empty()));
         assertThat(cluster.rejected(migrate(0, "n1", "n4")).message()).contains("drained");
     }
@@ -338,13 +338,13 @@ class MoveRulesTest {
     void nothingIsDoneThatWouldMakeThePartitionDependOnNodesThatAreDown() {
         Set<NodeId> withoutOne = cluster.upBut("n3");
         var dependent = byAdmin(remove(0, "n2"), withoutOne);
-        assertThat(cluster.rejected(dependent).reason()).isEqualTo(Reason.QUORUM_AT_RISK);
+        assertThat(cluster.rejected(dependent).reason()).isEqualTo(ErrorReason.QUORUM_AT_RISK);
         assertThat(cluster.rejected(dependent).message()).contains("1 of 2 voters would be up");
         cluster.accept(byAdmin(remove(0, "n3"), withoutOne));
         cluster.accept(byAdmin(migrate(1, "n2", "n4"), withoutOne));
 
         Rejection lost = cluster.rejected(byAdmin(migrate(2, "n2", "n4"), cluster.upBut("n2", "n3")));
-        assertThat(lost.reason()).isEqualTo(Reason.QUORUM_AT_RISK);
+        assertThat(lost.reason()).isEqualTo(ErrorReason.QUORUM_AT_RISK);
         assertThat(lost.message()).contains("no majority now: 1 of 3");
     }
 
@@ -355,7 +355,7 @@ class MoveRulesTest {
         cluster.accept(remove(0, "n2"));
         cluster.accept(end(2, Outcome.DONE));
         Rejection last = cluster.rejected(remove(0, "n3"));
-        assertThat(last.reason()).isEqualTo(Reason.QUORUM_AT_RISK);
+        assertThat(last.reason()).isEqualTo(ErrorReason.QUORUM_AT_RISK);
         assertThat(last.message()).contains("without a voter");
 
         for (int node = 6; node <= 8; node++) {
@@ -365,7 +365,7 @@ class MoveRulesTest {
             cluster.accept(add(1, "n" + node));
             cluster.accept(end(node - 1, Outcome.DONE));
         }
-        assertThat(reason(add(1, "n8"))).isEqualTo(Reason.BAD_REPLICAS);
+        assertThat(reason(add(1, "n8"))).isEqualTo(ErrorReason.BAD_REPLICAS);
     }
 
     // ---- planned moves ------------------------------------------------------------------------------------------
@@ -384,7 +384,7 @@ class MoveRulesTest {
                 planned(3, "n2", "n4"),
                 planned(99, "n2", "n4"),
                 PlannedMove.add(cluster.id("default", 2), id("n4"), Role.LEARNER, MOVE_CAUSE_FILL));
-        assertThat(reason(new BeginMoves(new Epoch(1), plan, 1))).isEqualTo(Reason.STALE_EPOCH);
+        assertThat(reason(new BeginMoves(new Epoch(1), plan, 1))).isEqualTo(ErrorReason.STALE_EPOCH);
         cluster.accept(new BeginMoves(cluster.topology().epoch(), plan, 5));
         assertThat(cluster.topology().moves().inProgress())
                 .extracting(Move::id, move -> move.partition().partition())
@@ -400,9 +400,9 @@ class MoveRulesTest {
         cluster.accept(prefer(0, last));
         assertThat(cluster.partition("default", 0).preferredPrimary()).isEqualTo(id(last));
         cluster.unchangedBy(prefer(0, last));
-        assertThat(reason(prefer(0, "n4"))).isEqualTo(Reason.NOT_A_REPLICA);
-        assertThat(reason(prefer(0, "n9"))).isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(reason(prefer(16, "n1"))).isEqualTo(Reason.PARTITION_NOT_FOUND);
+        assertThat(reason(prefer(0, "n4"))).isEqualTo(ErrorReason.NOT_A_REPLICA);
+        assertThat(reason(prefer(0, "n9"))).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(reason(prefer(16, "n1"))).isEqualTo(ErrorReason.PARTITION_NOT_FOUND);
         cluster.accept(migrate(0, "n1", "n4"));
         assertThat(cluster.rejected(prefer(0, "n4")).message()).contains("learner");
     }
@@ -427,10 +427,10 @@ class MoveRulesTest {
     void aPartitionWithoutAMajorityContinuesWithTheSurvivors() {
         cluster.accept(migrate(0, "n1", "n4"));
         Set<NodeId> up = cluster.upBut("n1", "n2");
-        assertThat(reason(recover(List.of("n3"), cluster.upBut("n1")))).isEqualTo(Reason.RECOVERY_NOT_NEEDED);
-        assertThat(reason(recover(List.of("n5"), up))).isEqualTo(Reason.NOT_A_REPLICA);
-        assertThat(reason(recover(List.of("n9"), up))).isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(reason(recover(List.of("n1"), up))).isEqualTo(Reason.NODE_NOT_UP);
+        assertThat(reason(recover(List.of("n3"), cluster.upBut("n1")))).isEqualTo(ErrorReason.RECOVERY_NOT_NEEDED);
+        assertThat(reason(recover(List.of("n5"), up))).isEqualTo(ErrorReason.NOT_A_REPLICA);
+        assertThat(reason(recover(List.of("n9"), up))).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(reason(recover(List.of("n1"), up))).isEqualTo(ErrorReason.NODE_NOT_UP);
         assertThat(cluster.rejected(recover(List.of(), up)).message()).contains("n3, n4");
 
         cluster.accept(recover(List.of("n3"), up));
@@ -458,11 +458,11 @@ class MoveRulesTest {
         return cluster.partition("default", partition).replicasWanted();
     }
 
-    private Reason reason(AdminCommand adminCommand) {
+    private ErrorReason reason(AdminCommand adminCommand) {
         return cluster.rejected(adminCommand).reason();
     }
 
-    private Reason reason(TopologyCommand command) {
+    private ErrorReason reason(TopologyCommand command) {
         return cluster.rejected(command).reason();
     }
 

@@ -6,6 +6,7 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.AdminCommand.CreateTable;
 import io.aitta.orchestrator.topology.AdminCommand.DrainNode;
@@ -20,7 +21,6 @@ import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.EndMoves;
@@ -55,7 +55,7 @@ class NodeRulesTest {
         cluster.accept(register("n4"));
         ReportBalanced early = balanced("default");
         cluster.accept(register("n5"));
-        assertThat(cluster.rejected(early).reason()).isEqualTo(Reason.STALE_EPOCH);
+        assertThat(cluster.rejected(early).reason()).isEqualTo(ErrorReason.STALE_EPOCH);
         assertThat(cluster.table("default").balanceDue()).isTrue();
     }
 
@@ -95,22 +95,22 @@ class NodeRulesTest {
 
     @Test
     void weightsAndZonesOutOfRangeAndUnknownNodesAreRejected() {
-        assertThat(cluster.rejected(new SetNodeWeight(id("n9"), 1)).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(new SetNodeWeight(id("n9"), 1)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         assertThat(cluster.rejected(new SetNodeWeight(id("n9"), 1)).message()).contains("n1, n2, n3");
         assertThat(cluster.rejected(new SetNodeWeight(id("n1"), 10_001)).reason())
-                .isEqualTo(Reason.BAD_WEIGHT);
+                .isEqualTo(ErrorReason.BAD_WEIGHT);
         assertThat(cluster.rejected(new SetNodeWeight(id("n1"), -1)).message()).contains("4294967295");
         cluster.accept(new SetNodeWeight(id("n1"), 0));
         cluster.accept(new SetNodeWeight(id("n1"), 10_000));
-        assertThat(cluster.rejected(new SetNodeZone(id("n9"), "z")).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(new SetNodeZone(id("n9"), "z")).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a b", "ä", "a/b", "a\n"})
     void aZoneThatIsNotOfTheRightFormIsRejected(String zone) {
-        assertThat(cluster.rejected(new SetNodeZone(id("n1"), zone)).reason()).isEqualTo(Reason.BAD_ZONE);
+        assertThat(cluster.rejected(new SetNodeZone(id("n1"), zone)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
         assertThat(cluster.rejected(new SetNodeZone(id("n1"), "z".repeat(65))).reason())
-                .isEqualTo(Reason.BAD_ZONE);
+                .isEqualTo(ErrorReason.BAD_ZONE);
     }
 
     @Test
@@ -128,26 +128,26 @@ class NodeRulesTest {
         assertThat(cluster.node("n2")).isEqualTo(TopologyStateTest.node("n2", 1));
         assertThat(cluster.table("default").balanceDue()).isTrue();
         cluster.unchangedBy(new UndrainNode(id("n2")));
-        assertThat(cluster.rejected(new UndrainNode(id("n9"))).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(new UndrainNode(id("n9"))).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
     }
 
     @Test
     void theLastNodeThatCouldHoldAnythingIsNotDrained() {
-        assertThat(cluster.rejected(drain("n9")).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(drain("n9")).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
         assertThat(cluster.rejected(byAdmin(new DrainNode(id("n1"), Optional.empty()), Set.of(id("n1"))))
                         .reason())
-                .isEqualTo(Reason.NOT_ENOUGH_NODES);
+                .isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         cluster.accept(new SetNodeWeight(id("n1"), 0));
         cluster.accept(new SetNodeWeight(id("n2"), 0));
         Rejection last = cluster.rejected(drain("n3"));
-        assertThat(last.reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(last.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(last.message()).contains("n3").contains("undrain");
     }
 
     @Test
     void aDrainThatWouldLeaveATableWithTooFewNodesIsRejectedAndSaysWhatHelps() {
         Rejection rejection = cluster.rejected(drain("n3"));
-        assertThat(rejection.reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(rejection.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(rejection.message())
                 .isEqualTo(
                         "node n3 cannot be drained: table 'default' wants 3 replicas of each partition, and 2 node(s)"
@@ -227,15 +227,15 @@ class NodeRulesTest {
 
     @Test
     void aReplacementMustBeAnotherNodeThatIsUpAndTakesReplicas() {
-        assertThat(replace("n1", "n9", cluster.up())).isEqualTo(Reason.NODE_NOT_FOUND);
-        assertThat(replace("n1", "n1", cluster.up())).isEqualTo(Reason.NOT_ENOUGH_NODES);
-        assertThat(replace("n1", "n2", cluster.upBut("n2"))).isEqualTo(Reason.NODE_NOT_UP);
+        assertThat(replace("n1", "n9", cluster.up())).isEqualTo(ErrorReason.NODE_NOT_FOUND);
+        assertThat(replace("n1", "n1", cluster.up())).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(replace("n1", "n2", cluster.upBut("n2"))).isEqualTo(ErrorReason.NODE_NOT_UP);
         cluster.accept(register("n4"));
         cluster.accept(register("n5"));
         cluster.accept(drain("n2"));
-        assertThat(replace("n1", "n2", cluster.up())).isEqualTo(Reason.NODE_NOT_UP);
+        assertThat(replace("n1", "n2", cluster.up())).isEqualTo(ErrorReason.NODE_NOT_UP);
         cluster.accept(new SetNodeWeight(id("n3"), 0));
-        assertThat(replace("n1", "n3", cluster.up())).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(replace("n1", "n3", cluster.up())).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
 
         cluster.accept(new DrainNode(id("n1"), Optional.of(id("n4"))));
         assertThat(cluster.node("n1").replacedBy()).contains(id("n4"));
@@ -257,7 +257,7 @@ class NodeRulesTest {
                         .setRemovedEpoch(cluster.topology().epoch().value())
                         .build());
         Rejection back = cluster.rejected(register("n4"));
-        assertThat(back.reason()).isEqualTo(Reason.NODE_REMOVED);
+        assertThat(back.reason()).isEqualTo(ErrorReason.NODE_REMOVED);
         assertThat(back.message()).contains("n4").contains("epoch 3").contains("empty data directory");
         assertThat(cluster.rejected(drain("n4")).message()).contains("removed in epoch 3");
 
@@ -265,16 +265,16 @@ class NodeRulesTest {
         cluster.accept(new RemoveNode(id("n4"), false));
         assertThat(cluster.rejected(register("n4")).reason())
                 .as("nor after another one had its id")
-                .isEqualTo(Reason.NODE_REMOVED);
+                .isEqualTo(ErrorReason.NODE_REMOVED);
     }
 
     @Test
     void aNodeThatHoldsSomethingIsNotRemovedUnlessItIsGoneForGood() {
         Rejection full = cluster.rejected(byAdmin(new RemoveNode(id("n1"), false), cluster.upBut("n1")));
-        assertThat(full.reason()).isEqualTo(Reason.NODE_NOT_EMPTY);
+        assertThat(full.reason()).isEqualTo(ErrorReason.NODE_NOT_EMPTY);
         assertThat(full.message()).contains("17 replica(s)").contains("drain").contains("--force");
-        assertThat(cluster.rejected(new RemoveNode(id("n1"), true)).reason()).isEqualTo(Reason.NODE_IS_UP);
-        assertThat(cluster.rejected(new RemoveNode(id("n9"), true)).reason()).isEqualTo(Reason.NODE_NOT_FOUND);
+        assertThat(cluster.rejected(new RemoveNode(id("n1"), true)).reason()).isEqualTo(ErrorReason.NODE_IS_UP);
+        assertThat(cluster.rejected(new RemoveNode(id("n9"), true)).reason()).isEqualTo(ErrorReason.NODE_NOT_FOUND);
 
         cluster.accept(byAdmin(new RemoveNode(id("n1"), true), cluster.upBut("n1")));
         assertThat(cluster.node("n1")).isEqualTo(TopologyStateTest.node("n1", 1).declaredLost());
@@ -300,14 +300,14 @@ class NodeRulesTest {
         var single = new TopologyDriver("n1");
         assertThat(single.rejected(byAdmin(new RemoveNode(id("n1"), true), Set.of()))
                         .reason())
-                .isEqualTo(Reason.NOT_ENOUGH_NODES);
+                .isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         single.accept(register("n2"));
         Rejection meta = single.rejected(byAdmin(new RemoveNode(id("n1"), true), Set.of(id("n2"))));
-        assertThat(meta.reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(meta.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(meta.message()).contains("_meta");
     }
 
-    private Reason replace(String node, String replacement, Set<NodeId> up) {
+    private ErrorReason replace(String node, String replacement, Set<NodeId> up) {
         return cluster.rejected(byAdmin(new DrainNode(id(node), Optional.of(id(replacement))), up))
                 .reason();
     }

@@ -4,6 +4,7 @@ import static io.aitta.orchestrator.topology.rules.TopologyDriver.byAdmin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -18,7 +19,6 @@ import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.Rejection;
-import io.aitta.orchestrator.topology.Rejection.Reason;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -89,32 +89,32 @@ class TopologyStateTest {
         accept(create("users", 8, 2));
         assertThat(topology.epoch()).isEqualTo(new Epoch(2));
         assertThat(topology.table("users")).contains(new TableInfo("users", new Epoch(2), 8, 2));
-        assertThat(rejected(create("users", 8, 2)).reason()).isEqualTo(Reason.TABLE_EXISTS);
+        assertThat(rejected(create("users", 8, 2)).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
         accept(create("Users", 8, 2));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "_meta", "_mine", "-a", ".a", "a b", "a/b", "a@b", "tämä", "a\n"})
     void aTableNameThatIsNotOfTheRightFormIsRejected(String name) {
-        assertThat(rejected(create(name, 1, 1)).reason()).isEqualTo(Reason.BAD_TABLE_NAME);
+        assertThat(rejected(create(name, 1, 1)).reason()).isEqualTo(ErrorReason.BAD_TABLE_NAME);
     }
 
     @Test
     void aTableNameHasOneToSixtyFourCharacters() {
         accept(create("x".repeat(64), 1, 1));
-        assertThat(rejected(create("x".repeat(65), 1, 1)).reason()).isEqualTo(Reason.BAD_TABLE_NAME);
+        assertThat(rejected(create("x".repeat(65), 1, 1)).reason()).isEqualTo(ErrorReason.BAD_TABLE_NAME);
         accept(create("A-1_b.c", 1, 1));
     }
 
     @Test
     void partitionsAreOneTo4096AndNoneSaidMeansTheDefault() {
-        assertThat(rejected(create("t", 4097, 1)).reason()).isEqualTo(Reason.BAD_PARTITIONS);
+        assertThat(rejected(create("t", 4097, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         assertThat(rejected(create("t", 100_000, 1)).message())
                 .contains("100000")
                 .contains("1 to 4096");
         assertThat(rejected(create("t", -1, 1)).message()).contains("4294967295");
         accept(create("t", 4096, 1));
-        assertThat(rejected(create("u", 0, 1)).reason()).isEqualTo(Reason.BAD_PARTITIONS);
+        assertThat(rejected(create("u", 0, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         accept(byAdmin(
                 new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
                 Set.of(id("n1"))));
@@ -123,10 +123,10 @@ class TopologyStateTest {
 
     @Test
     void replicasAreOneToSevenAndAtMostTheNodesThereAre() {
-        assertThat(rejected(create("t", 1, 0)).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(rejected(create("t", 1, 8)).reason()).isEqualTo(Reason.BAD_REPLICAS);
+        assertThat(rejected(create("t", 1, 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(create("t", 1, 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
         Rejection tooMany = rejected(create("t", 1, 4));
-        assertThat(tooMany.reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(tooMany.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         assertThat(tooMany.message()).contains("4 node(s)").contains("n1, n2, n3");
     }
 
@@ -147,7 +147,7 @@ class TopologyStateTest {
                                         "u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                                 Set.of()))
                         .reason())
-                .isEqualTo(Reason.NOT_ENOUGH_NODES);
+                .isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
     }
 
     @Test
@@ -198,14 +198,14 @@ class TopologyStateTest {
                                         .setDefaultTimeToLiveMillis(1)
                                         .build()))
                         .reason())
-                .isEqualTo(Reason.TABLE_NOT_FOUND);
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         assertThat(rejected(new AlterTable(
                                 "_meta",
                                 TableOptions.newBuilder()
                                         .setDefaultTimeToLiveMillis(1)
                                         .build()))
                         .reason())
-                .isEqualTo(Reason.TABLE_PROTECTED);
+                .isEqualTo(ErrorReason.TABLE_PROTECTED);
     }
 
     @Test
@@ -221,7 +221,7 @@ class TopologyStateTest {
         for (int table = 0; table < 7; table++) {
             accept(create("t" + table, 4096, 1));
         }
-        assertThat(rejected(create("t7", 4096, 1)).reason()).isEqualTo(Reason.BAD_PARTITIONS);
+        assertThat(rejected(create("t7", 4096, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         accept(create("t7", 4000, 1));
     }
 
@@ -240,8 +240,8 @@ class TopologyStateTest {
         accept(new DropTable("default"));
         assertThat(topology.table("default")).isEmpty();
         assertThat(topology.partitionsOn(id("n1"))).hasSize(1);
-        assertThat(rejected(new DropTable("default")).reason()).isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(rejected(new DropTable("_meta")).reason()).isEqualTo(Reason.TABLE_PROTECTED);
+        assertThat(rejected(new DropTable("default")).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new DropTable("_meta")).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
     }
 
     @Test
@@ -265,7 +265,7 @@ class TopologyStateTest {
         NodeInfo known = node("n1", 1);
         var other = NodeInfo.unregistered(known.id(), "other", "n1", 1, 2, 3, known.zone(), 1);
         Rejection rejection = rejected(new RegisterNode(other));
-        assertThat(rejection.reason()).isEqualTo(Reason.NODE_ID_IN_USE);
+        assertThat(rejection.reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
         assertThat(rejection.message())
                 .contains("n1")
                 .contains("another data directory")
@@ -339,11 +339,11 @@ class TopologyStateTest {
         accept(new SetReplicas("default", 4));
         assertThat(topology.table("default").orElseThrow().replicas()).isEqualTo(4);
         assertThat(changes(byAdmin(new SetReplicas("default", 4), Set.of()))).isEmpty();
-        assertThat(rejected(new SetReplicas("default", 5)).reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
-        assertThat(rejected(new SetReplicas("default", 0)).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(rejected(new SetReplicas("default", 8)).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(rejected(new SetReplicas("none", 1)).reason()).isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(rejected(new SetReplicas("_other", 1)).reason()).isEqualTo(Reason.TABLE_PROTECTED);
+        assertThat(rejected(new SetReplicas("default", 5)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(rejected(new SetReplicas("default", 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetReplicas("default", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetReplicas("none", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new SetReplicas("_other", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
         accept(byAdmin(new SetReplicas("default", 1), Set.of()));
         assertThat(topology.table("default").orElseThrow().replicas())
                 .as("to have fewer, no nodes are needed")
@@ -363,15 +363,15 @@ class TopologyStateTest {
         accept(new SetLearners("default", "west", 1));
         assertThat(topology.table("default").orElseThrow().learners()).containsExactly(Map.entry("west", 1));
         assertThat(changes(new SetLearners("default", "west", 1))).isEmpty();
-        assertThat(rejected(new SetLearners("default", "west", 2)).reason()).isEqualTo(Reason.NOT_ENOUGH_NODES);
+        assertThat(rejected(new SetLearners("default", "west", 2)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
         Rejection nowhere = rejected(new SetLearners("default", "north", 1));
-        assertThat(nowhere.reason()).isEqualTo(Reason.BAD_ZONE);
+        assertThat(nowhere.reason()).isEqualTo(ErrorReason.BAD_ZONE);
         assertThat(nowhere.message()).contains("west, z");
-        assertThat(rejected(new SetLearners("default", "a b", 1)).reason()).isEqualTo(Reason.BAD_ZONE);
-        assertThat(rejected(new SetLearners("default", "west", 8)).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(rejected(new SetLearners("default", "west", -1)).reason()).isEqualTo(Reason.BAD_REPLICAS);
-        assertThat(rejected(new SetLearners("none", "west", 1)).reason()).isEqualTo(Reason.TABLE_NOT_FOUND);
-        assertThat(rejected(new SetLearners("_meta", "west", 1)).reason()).isEqualTo(Reason.TABLE_PROTECTED);
+        assertThat(rejected(new SetLearners("default", "a b", 1)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
+        assertThat(rejected(new SetLearners("default", "west", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetLearners("default", "west", -1)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetLearners("none", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new SetLearners("_meta", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
         accept(new SetLearners("default", "west", 0));
         assertThat(topology.table("default").orElseThrow().learners()).isEmpty();
     }
@@ -401,10 +401,10 @@ class TopologyStateTest {
                 .isEmpty();
         assertThat(rejected(new AdminCommand.Rebalance(Optional.of("none"), OptionalLong.empty()))
                         .reason())
-                .isEqualTo(Reason.TABLE_NOT_FOUND);
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
         assertThat(rejected(new AdminCommand.Rebalance(Optional.of("_meta"), OptionalLong.empty()))
                         .reason())
-                .isEqualTo(Reason.TABLE_PROTECTED);
+                .isEqualTo(ErrorReason.TABLE_PROTECTED);
         accept(new AdminCommand.PauseBalancing(true));
         assertThat(topology.moves().balancingPaused()).isTrue();
         assertThat(changes(new AdminCommand.PauseBalancing(true))).isEmpty();

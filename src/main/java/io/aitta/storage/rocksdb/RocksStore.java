@@ -20,7 +20,7 @@ import org.rocksdb.WriteBatch;
  */
 public final class RocksStore implements Store {
     /** The version of the on-disk format. A store of another version is rejected. */
-    static final int FORMAT = 3;
+    static final int FORMAT = 4;
 
     private final Engine engine;
     private final Map<PartitionId, RocksReplica> replicas = new ConcurrentHashMap<>();

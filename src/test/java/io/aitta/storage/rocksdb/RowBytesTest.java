@@ -35,8 +35,8 @@ class RowBytesTest {
                 "08e807" + "1001" + "1a11" + "0802" + "1001" + "1d" + "0be85958" + "2206" + "0a0410021801" + "20ac02";
         assertThat(rowsOnDisk())
                 .containsExactly(
-                        // format 3, next data id 2, tab@3/4 has data id 1
-                        Map.entry("0000000000", "00000003"),
+                        // format 4, next data id 2, tab@3/4 has data id 1
+                        Map.entry("0000000000", "00000004"),
                         Map.entry("0000000001", "00000002"),
                         Map.entry("0000000002" + "74616240332f34", "00000001"),
                         // apply state: version 1, index 2, term 5, voter n1, time 1000, revision 3

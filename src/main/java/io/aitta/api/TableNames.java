@@ -43,7 +43,8 @@ public final class TableNames {
     }
 
     public static ApiException illegal(String name) {
-        String named = name.isEmpty() ? "no table is named" : "'" + TextSanitizer.shortened(name) + "' is not a table name";
+        String named =
+                name.isEmpty() ? "no table is named" : "'" + TextSanitizer.shortened(name) + "' is not a table name";
         return ApiException.inField(
                 ErrorReason.BAD_TABLE_NAME,
                 "table",

@@ -1,6 +1,5 @@
 package io.aitta.cli;
 
-import java.util.regex.Pattern;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -13,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -31,7 +31,7 @@ final class HelpFormat {
 
     /** The part of an overlong line that fits. */
     private static final Pattern LONG_LINE =
-            Pattern.compile("(?m)^(?=.{%d})(.{0,%d}(?:,|\\S(?= ))) ?".formatted(WIDTH + 1, WIDTH - 1));
+            Pattern.compile("(?m)^(?=.{" + (WIDTH + 1) + "})(.{0," + (WIDTH - 1) + "}(?:,|\\S(?= ))) ?");
 
     /** The exit codes as the help explains them; see {@link ExitStatus}. */
     private static final Map<String, String> EXIT_CODES = UsageMessageSpec.keyValuesMap(

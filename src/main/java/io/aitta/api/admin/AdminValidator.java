@@ -2,8 +2,8 @@ package io.aitta.api.admin;
 
 import com.google.rpc.Code;
 import io.aitta.api.ApiException;
-import io.aitta.api.TextSanitizer;
 import io.aitta.api.TableNames;
+import io.aitta.api.TextSanitizer;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;

@@ -112,7 +112,8 @@ final class RpcRouter {
         Rpc rpc = methods.get(path);
         var context = newContext(rpc == null ? unknownOperation : rpc.operation, request);
         if (rpc == null) {
-            String message = "there is no method " + TextSanitizer.shortened(path) + " here; server reflection lists all";
+            String message =
+                    "there is no method " + TextSanitizer.shortened(path) + " here; server reflection lists all";
             return reject(request, errorResponse(context, ApiException.of(ErrorReason.METHOD_UNKNOWN, message)));
         }
         GrpcAuthorizer.CallerPermissions rights;
@@ -168,7 +169,10 @@ final class RpcRouter {
 
     /** Serves a session. It has no deadline and does not count as a request; its calls are counted individually. */
     private HttpResponse serveSession(
-            HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, RequestIds origin) {
+            HttpRequest request,
+            Http2Streams.Stream stream,
+            GrpcAuthorizer.CallerPermissions rights,
+            RequestIds origin) {
         stream.memory().add(STREAM_BYTES);
         Source<byte[], NotUsed> messages = request.entity()
                 .getDataBytes()
@@ -184,7 +188,11 @@ final class RpcRouter {
     }
 
     private CompletionStage<HttpResponse> serveSingleRequest(
-            Rpc rpc, HttpRequest request, Http2Streams.Stream stream, GrpcAuthorizer.CallerPermissions rights, Call call) {
+            Rpc rpc,
+            HttpRequest request,
+            Http2Streams.Stream stream,
+            GrpcAuthorizer.CallerPermissions rights,
+            Call call) {
         CompletionStage<HttpResponse> response;
         if (request.entity() instanceof HttpEntity.Strict strict) {
             response = decodeAndDispatch(rpc, strict.getData(), stream, rights, call);
@@ -270,7 +278,8 @@ final class RpcRouter {
                 stream);
     }
 
-    private Source<Message, NotUsed> admitAndCall(Rpc rpc, Message message, GrpcAuthorizer.CallerPermissions rights, Call call) {
+    private Source<Message, NotUsed> admitAndCall(
+            Rpc rpc, Message message, GrpcAuthorizer.CallerPermissions rights, Call call) {
         AdmissionControl.Ticket ticket;
         try {
             ticket = admission.stream();

@@ -29,7 +29,12 @@ import java.util.stream.Stream;
  * @param table the field of the request that names a table, for which the caller needs the permission; empty if none
  */
 public record ApiRoute(
-        MethodDescriptor rpc, Method method, String path, HttpGuard.RequiredPermission need, String table, Calls calls) {
+        MethodDescriptor rpc,
+        Method method,
+        String path,
+        HttpGuard.RequiredPermission need,
+        String table,
+        Calls calls) {
     private static final Pattern VARIABLE = Pattern.compile("\\{([a-z_]+)}");
     private static final String KEY = "{key}";
     private static final ByteString SLASH = ByteString.copyFromUtf8("/");
@@ -101,7 +106,9 @@ public record ApiRoute(
                 rpc,
                 method,
                 path.substring(ApiServer.PREFIX.length()).replace("{key=**}", KEY),
-                method == Method.GET || need == HttpGuard.RequiredPermission.WRITE_DATA ? need : HttpGuard.RequiredPermission.CHANGE,
+                method == Method.GET || need == HttpGuard.RequiredPermission.WRITE_DATA
+                        ? need
+                        : HttpGuard.RequiredPermission.CHANGE,
                 access.getTable(),
                 calls);
     }

@@ -127,7 +127,8 @@ final class ApiServer {
     Wanted wanted(HttpRequest request) {
         return routeOf(request)
                 .map(found -> new Wanted(found.route.need(), found.route.name(), table(found, request)))
-                .orElseGet(() -> new Wanted(RequiredPermission.READ, request.getUri().path(), Optional.empty()));
+                .orElseGet(() ->
+                        new Wanted(RequiredPermission.READ, request.getUri().path(), Optional.empty()));
     }
 
     private static Optional<String> table(Found found, HttpRequest request) {

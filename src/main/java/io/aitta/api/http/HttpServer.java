@@ -54,7 +54,8 @@ public final class HttpServer {
     private static final String OPEN_BELOW = "/" + DashboardRoutes.PARTS + "/";
 
     /** The kinds of request that are not allowed cross-site. */
-    private static final Set<RequiredPermission> SAME_ORIGIN_ONLY = Set.of(RequiredPermission.READ_DATA, RequiredPermission.WRITE_DATA, RequiredPermission.CHANGE);
+    private static final Set<RequiredPermission> SAME_ORIGIN_ONLY =
+            Set.of(RequiredPermission.READ_DATA, RequiredPermission.WRITE_DATA, RequiredPermission.CHANGE);
 
     private static final String DISPATCHER = "aitta.admin-dispatcher";
 
@@ -218,7 +219,8 @@ public final class HttpServer {
         boolean isRequest =
                 request.method().equals(HttpMethods.GET) || request.method().equals(HttpMethods.HEAD);
         boolean isOpen = OPEN.contains(path) || path.startsWith(OPEN_BELOW);
-        RequiredPermission need = !isRequest ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
+        RequiredPermission need =
+                !isRequest ? RequiredPermission.CHANGE : isOpen ? RequiredPermission.NOTHING : RequiredPermission.READ;
         return new Wanted(need, path, Optional.empty());
     }
 

@@ -25,7 +25,8 @@ import org.slf4j.LoggerFactory;
 final class CommandDispatcher {
     private static final Logger LOG = LoggerFactory.getLogger(CommandDispatcher.class);
     /** The placeholder for unknown commands. */
-    private static final Command UNKNOWN = new Command("unknown", -1, Right.OPEN, Keys.NONE, false, CommandDispatcher::unknown);
+    private static final Command UNKNOWN =
+            new Command("unknown", -1, Right.OPEN, Keys.NONE, false, CommandDispatcher::unknown);
 
     private static final int ARGUMENTS_SHOWN = 128;
 

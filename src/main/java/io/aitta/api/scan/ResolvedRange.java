@@ -75,7 +75,8 @@ record ResolvedRange(KeySpan span, ByteString tag, int first, int last, int chec
         if (common.isPresent() && !common.get().equals(tag)) {
             throw bad(
                     "range.tag",
-                    "keys that begin with the prefix have another hash tag, '" + TextSanitizer.escaped(common.get()) + "'");
+                    "keys that begin with the prefix have another hash tag, '" + TextSanitizer.escaped(common.get())
+                            + "'");
         }
         return tag;
     }

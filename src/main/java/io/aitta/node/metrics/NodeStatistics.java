@@ -28,5 +28,6 @@ public record NodeStatistics(
     public record TableTraffic(String table, long[] reads, long[] writes, long failures) {}
 
     /** The part of the statistics that is read from the node's state, not counted. */
-    public record ResourceUsage(Map<String, Long> storeBytes, long diskBytes, long diskFreeBytes, int requestsInFlight) {}
+    public record ResourceUsage(
+            Map<String, Long> storeBytes, long diskBytes, long diskFreeBytes, int requestsInFlight) {}
 }

@@ -1,6 +1,5 @@
 package io.aitta.orchestrator.singleton;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.membership.KnownCluster;
@@ -17,6 +16,7 @@ import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;

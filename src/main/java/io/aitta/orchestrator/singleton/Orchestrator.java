@@ -1,6 +1,5 @@
 package io.aitta.orchestrator.singleton;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.node.health.ClusterHealth;
 import io.aitta.orchestrator.membership.KnownCluster;
@@ -13,6 +12,7 @@ import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.CriticalActors;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;

@@ -1,10 +1,9 @@
 package io.aitta.orchestrator.singleton;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.node.config.CborMessage;
 import io.aitta.orchestrator.membership.KnownCluster;
-import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.ErrorReason;
 
 /** Messages to a node's registrar. */
 public sealed interface RegistrarMessage {

@@ -1,7 +1,7 @@
 package io.aitta.orchestrator.topology;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
+import io.aitta.proto.v1.ErrorReason;
 
 /**
  * The reason why a change was rejected.

@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
-import io.aitta.common.round.Round;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.round.Round;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.raft.BinlogEvent;

@@ -8,8 +8,8 @@ import org.rocksdb.DBOptions;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.Options;
 
-/** The options that the store and the binlog have in common. */
-public final class RocksOptions {
+/** Creates the options that the Java API of RocksDB cannot set directly, with the basic ones. */
+final class RocksOptions {
     private RocksOptions() {}
 
     /**
@@ -18,7 +18,7 @@ public final class RocksOptions {
      * @param prefixBytes the length of the key prefix that adjacent rows share. RocksDB keeps a memtable insert hint
      *     for each prefix
      */
-    public static Options create(int prefixBytes) {
+    static Options create(int prefixBytes) {
         // The Java API has no setter for this option. With removed ranges, it needs RocksDB 9.2 or newer.
         var hints = new Properties();
         hints.put("memtable_insert_with_hint_prefix_extractor", "rocksdb.CappedPrefix." + prefixBytes);

@@ -89,14 +89,35 @@ class AdminServiceTest {
 
     @ParameterizedTest
     @EnumSource(
-            names = {"TABLE_EXISTS", "BAD_TABLE_NAME", "BAD_PARTITIONS", "BAD_REPLICAS", "NOT_ENOUGH_NODES", "TABLE_NOT_FOUND", "TABLE_PROTECTED", "NODE_NOT_FOUND", "NODE_NOT_UP", "NODE_IS_UP", "NODE_NOT_EMPTY", "BAD_WEIGHT", "BAD_ZONE", "PARTITION_NOT_FOUND", "NOT_A_REPLICA", "ALREADY_A_REPLICA", "MOVE_IN_PROGRESS", "MOVE_NOT_FOUND", "MOVE_NOT_CANCELLABLE", "STALE_EPOCH", "QUORUM_AT_RISK", "RECOVERY_NOT_NEEDED"})
+            names = {
+                "TABLE_EXISTS",
+                "BAD_TABLE_NAME",
+                "BAD_PARTITIONS",
+                "BAD_REPLICAS",
+                "NOT_ENOUGH_NODES",
+                "TABLE_NOT_FOUND",
+                "TABLE_PROTECTED",
+                "NODE_NOT_FOUND",
+                "NODE_NOT_UP",
+                "NODE_IS_UP",
+                "NODE_NOT_EMPTY",
+                "BAD_WEIGHT",
+                "BAD_ZONE",
+                "PARTITION_NOT_FOUND",
+                "NOT_A_REPLICA",
+                "ALREADY_A_REPLICA",
+                "MOVE_IN_PROGRESS",
+                "MOVE_NOT_FOUND",
+                "MOVE_NOT_CANCELLABLE",
+                "STALE_EPOCH",
+                "QUORUM_AT_RISK",
+                "RECOVERY_NOT_NEEDED"
+            })
     void every_rejection_of_an_admin_command_keeps_its_reason(ErrorReason reason) {
         open.admin.response = OrchestratorReply.Rejected.of(new Rejection(reason, "because"));
         Code code = reason == ErrorReason.PARTITION_NOT_FOUND
                 ? Code.NOT_FOUND
-                : Code.valueOf(ApiException.of(reason, "")
-                        .code()
-                        .name());
+                : Code.valueOf(ApiException.of(reason, "").code().name());
         rejected(() -> admin.createTable(create("t").build()))
                 .with(code, reason.name())
                 .saying("because");

@@ -39,7 +39,9 @@ class HttpNeedsTest {
             var method = admin.findMethodByName(route.name());
             var byGrpc = new RpcPermission(method);
             boolean isForReaders = mayReader(reader, byGrpc, method);
-            RequiredPermission expected = byGrpc.isAudited() ? RequiredPermission.CHANGE : isForReaders ? RequiredPermission.READ : RequiredPermission.READ_AS_ADMIN;
+            RequiredPermission expected = byGrpc.isAudited()
+                    ? RequiredPermission.CHANGE
+                    : isForReaders ? RequiredPermission.READ : RequiredPermission.READ_AS_ADMIN;
             assertThat(route.need()).as(route.name()).isEqualTo(expected);
         }
     }

@@ -60,8 +60,12 @@ class AdminRoutesTest {
             assertThat(route.method())
                     .as(route.name())
                     .isEqualTo(isRequest ? ApiRoute.Method.GET : ApiRoute.Method.POST);
-            var asked = route.name().equals("GetSlowLog") ? HttpGuard.RequiredPermission.READ_AS_ADMIN : HttpGuard.RequiredPermission.READ;
-            assertThat(route.need()).as(route.name()).isEqualTo(isRequest ? asked : HttpGuard.RequiredPermission.CHANGE);
+            var asked = route.name().equals("GetSlowLog")
+                    ? HttpGuard.RequiredPermission.READ_AS_ADMIN
+                    : HttpGuard.RequiredPermission.READ;
+            assertThat(route.need())
+                    .as(route.name())
+                    .isEqualTo(isRequest ? asked : HttpGuard.RequiredPermission.CHANGE);
         }
     }
 

@@ -197,9 +197,11 @@ class ApiServerTest {
     void the_guard_gets_the_action_and_the_table() {
         server.get("/aitta/v1/partitions?table=orders");
         assertThat(wanted)
-                .isEqualTo(new HttpGuard.Wanted(HttpGuard.RequiredPermission.READ, "ListPartitions", Optional.of("orders")));
+                .isEqualTo(new HttpGuard.Wanted(
+                        HttpGuard.RequiredPermission.READ, "ListPartitions", Optional.of("orders")));
         server.post("/aitta/v1/nodes/n1/drain", "{}");
-        assertThat(wanted).isEqualTo(new HttpGuard.Wanted(HttpGuard.RequiredPermission.CHANGE, "DrainNode", Optional.empty()));
+        assertThat(wanted)
+                .isEqualTo(new HttpGuard.Wanted(HttpGuard.RequiredPermission.CHANGE, "DrainNode", Optional.empty()));
     }
 
     @Test

@@ -32,13 +32,17 @@ class LoopbackGuardTest {
     @EnumSource(RequiredPermission.class)
     void remote_callers_may_call_health_checks(RequiredPermission need) {
         assertThat(rejection("10.0.0.7", "10.0.0.1", need).map(rejection -> rejection.reason()))
-                .isEqualTo(need == RequiredPermission.NOTHING ? Optional.empty() : Optional.of(ErrorReason.NOT_ON_LOOPBACK));
+                .isEqualTo(
+                        need == RequiredPermission.NOTHING
+                                ? Optional.empty()
+                                : Optional.of(ErrorReason.NOT_ON_LOOPBACK));
     }
 
     @Test
     void a_caller_without_an_address_is_not_local() {
         var request = HttpRequest.create("/metrics").addHeader(Host.create("127.0.0.1"));
-        assertThat(guard.judge(request, wanted(RequiredPermission.READ)).rejection()).isPresent();
+        assertThat(guard.judge(request, wanted(RequiredPermission.READ)).rejection())
+                .isPresent();
     }
 
     @ParameterizedTest

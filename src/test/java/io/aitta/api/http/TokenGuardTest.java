@@ -54,21 +54,26 @@ class TokenGuardTest {
         assertThat(rejection(ELSEWHERE, null, RequiredPermission.READ, null)).contains("401 NO_TOKEN");
         assertThat(rejection(ELSEWHERE, "Bearer " + Tokens.create(), RequiredPermission.READ, null))
                 .contains("401 UNKNOWN_TOKEN");
-        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, null)).isEmpty();
-        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, "other")).contains("403 PERMISSION_DENIED");
+        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, null))
+                .isEmpty();
+        assertThat(rejection(ELSEWHERE, "Bearer " + reader, RequiredPermission.READ, "other"))
+                .contains("403 PERMISSION_DENIED");
     }
 
     @Test
     void changing_needs_an_administrator_on_this_machine_too() {
         assertThat(rejection(HERE, null, RequiredPermission.CHANGE, null)).contains("401 NO_TOKEN");
-        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.CHANGE, "mine")).contains("403 PERMISSION_DENIED");
-        assertThat(rejection(HERE, "Bearer " + admin, RequiredPermission.CHANGE, null)).isEmpty();
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.CHANGE, "mine"))
+                .contains("403 PERMISSION_DENIED");
+        assertThat(rejection(HERE, "Bearer " + admin, RequiredPermission.CHANGE, null))
+                .isEmpty();
     }
 
     @Test
     void what_only_administrators_see_needs_one_of_all_tables_on_this_machine_too() {
         for (String from : List.of(HERE, ELSEWHERE)) {
-            assertThat(rejection(from, null, RequiredPermission.READ_AS_ADMIN, null)).contains("401 NO_TOKEN");
+            assertThat(rejection(from, null, RequiredPermission.READ_AS_ADMIN, null))
+                    .contains("401 NO_TOKEN");
             assertThat(rejection(from, "Bearer " + reader, RequiredPermission.READ_AS_ADMIN, null))
                     .contains("403 PERMISSION_DENIED");
             assertThat(rejection(from, "Bearer " + owner, RequiredPermission.READ_AS_ADMIN, "mine"))
@@ -81,17 +86,22 @@ class TokenGuardTest {
     @Test
     void keys_are_for_readers_of_their_table_on_this_machine_too() {
         assertThat(rejection(HERE, null, RequiredPermission.READ_DATA, "mine")).contains("401 NO_TOKEN");
-        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "mine")).isEmpty();
-        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "other")).contains("403 PERMISSION_DENIED");
-        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, null)).contains("403 PERMISSION_DENIED");
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "mine"))
+                .isEmpty();
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, "other"))
+                .contains("403 PERMISSION_DENIED");
+        assertThat(rejection(HERE, "Bearer " + reader, RequiredPermission.READ_DATA, null))
+                .contains("403 PERMISSION_DENIED");
     }
 
     @Test
     void a_browser_sends_the_token_as_a_password() {
         assertThat(rejection(ELSEWHERE, basic("anyone:" + admin), RequiredPermission.CHANGE, null))
                 .isEmpty();
-        assertThat(rejection(ELSEWHERE, basic("anyone:wrong"), RequiredPermission.READ, null)).contains("401 UNKNOWN_TOKEN");
-        assertThat(rejection(ELSEWHERE, "Basic %%%", RequiredPermission.READ, null)).contains("401 NO_TOKEN");
+        assertThat(rejection(ELSEWHERE, basic("anyone:wrong"), RequiredPermission.READ, null))
+                .contains("401 UNKNOWN_TOKEN");
+        assertThat(rejection(ELSEWHERE, "Basic %%%", RequiredPermission.READ, null))
+                .contains("401 NO_TOKEN");
     }
 
     private static String basic(String userAndPassword) {

@@ -69,7 +69,8 @@ class BindAddressValidatorTest {
     }
 
     private static void assertRejected(SecuritySettings settings, String missing) {
-        assertThatThrownBy(() -> BindAddressValidator.check("10.0.0.1", settings)).hasMessageContaining(missing);
+        assertThatThrownBy(() -> BindAddressValidator.check("10.0.0.1", settings))
+                .hasMessageContaining(missing);
     }
 
     private static SecuritySettings settings(boolean insecure, boolean tokens, boolean tls, boolean nodeTls) {

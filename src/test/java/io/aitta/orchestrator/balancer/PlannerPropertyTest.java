@@ -273,8 +273,7 @@ class PlannerPropertyTest {
         List<NodeId> carriers = carriersByZone(world);
         int replicas = world.wanted(world.partition(table, 0));
         int[] zoneOf = zoneOf(world, carriers);
-        ZoneShares shares =
-                zonedShares(world, replicas, world.partitions(table).size());
+        ZoneShares shares = zonedShares(world, replicas, world.partitions(table).size());
         Map<List<Integer>, Integer> prices = Map.of(Collections.nCopies(carriers.size(), 0), 0);
         for (PartitionInfo partition : world.partitions(table)) {
             var next = new HashMap<List<Integer>, Integer>();

@@ -10,7 +10,6 @@ import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.membership.SeedElection;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Primary;
-import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.proto.v1.ErrorReason;

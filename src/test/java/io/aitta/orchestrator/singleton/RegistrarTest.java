@@ -2,7 +2,6 @@ package io.aitta.orchestrator.singleton;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.node.health.FakeHealth;
@@ -14,6 +13,7 @@ import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.ErrorReason;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.aitta.cli.tools.bench;
 
 import com.google.protobuf.ByteString;
-import io.aitta.cli.tools.bench.BenchReport.Phase;
 import io.aitta.cli.tools.bench.BenchReport.IntervalReport;
+import io.aitta.cli.tools.bench.BenchReport.Phase;
 import io.aitta.cli.tools.transfer.WriteWindow;
 import io.aitta.client.AittaException;
 import java.util.ArrayList;

@@ -56,7 +56,8 @@ public record BenchReport(
      * @param latencies since the last report; null while keys are loaded
      * @param errors in this phase
      */
-    public record IntervalReport(Phase phase, double seconds, long done, double perSecond, Latencies latencies, long errors) {}
+    public record IntervalReport(
+            Phase phase, double seconds, long done, double perSecond, Latencies latencies, long errors) {}
 
     public enum Phase {
         LOAD,

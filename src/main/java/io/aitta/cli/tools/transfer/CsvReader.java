@@ -48,7 +48,8 @@ final class CsvReader implements RowReader {
             return null;
         }
         if (fields.size() != columns.size()) {
-            throw new Row.InvalidRowException("there are " + columns.size() + " columns, but this row has " + fields.size());
+            throw new Row.InvalidRowException(
+                    "there are " + columns.size() + " columns, but this row has " + fields.size());
         }
         return Row.of(column -> {
             int at = columns.indexOf(column);

@@ -2,7 +2,6 @@ package io.aitta.orchestrator.topology.rules;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -18,6 +17,7 @@ import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -213,7 +213,8 @@ final class MoveRules {
         }
         String how = moves.ended(id).map(ended -> " (" + ended.outcome() + ")").orElse("");
         return new Validation.Rejected(
-                ErrorReason.MOVE_NOT_CANCELLABLE, "move " + id + " is over" + how + "; to undo it, move the replica back");
+                ErrorReason.MOVE_NOT_CANCELLABLE,
+                "move " + id + " is over" + how + "; to undo it, move the replica back");
     }
 
     /** Restores the wanted number of replicas, if the admin command for a move has changed it. */

@@ -1,6 +1,5 @@
 package io.aitta.orchestrator.topology.rules;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.UnmovableReplicas;
@@ -11,6 +10,7 @@ import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;

@@ -1,6 +1,5 @@
 package io.aitta.orchestrator.topology.rules;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -14,6 +13,7 @@ import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
 import java.util.LinkedHashSet;
 import java.util.List;

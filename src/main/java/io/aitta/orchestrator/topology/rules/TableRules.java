@@ -2,7 +2,6 @@ package io.aitta.orchestrator.topology.rules;
 
 import static io.aitta.orchestrator.topology.rules.Descriptions.count;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.Placement;
@@ -14,6 +13,7 @@ import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

@@ -1,6 +1,5 @@
 package io.aitta.orchestrator.topology.rules;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.NodeInfo;
@@ -9,6 +8,7 @@ import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.ReplicaInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.Collection;
 import java.util.OptionalLong;
 import java.util.Set;

@@ -2,7 +2,6 @@ package io.aitta.orchestrator.topology.rules;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -10,6 +9,7 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -43,14 +43,16 @@ class AdminCommandRulesTest {
     void whatIsNotThereIsNamed() {
         assertRejected(new AdminCommand.PreferPrimary("u", 0, N1), ErrorReason.TABLE_NOT_FOUND, "'u'");
         assertRejected(new AdminCommand.PreferPrimary("t", 2, N1), ErrorReason.PARTITION_NOT_FOUND, "0 to 1, not 2");
-        assertRejected(new AdminCommand.RecoverPartition("t", -1, List.of(N1)), ErrorReason.PARTITION_NOT_FOUND, "not -1");
+        assertRejected(
+                new AdminCommand.RecoverPartition("t", -1, List.of(N1)), ErrorReason.PARTITION_NOT_FOUND, "not -1");
         assertRejected(new AdminCommand.PreferPrimary("t", 1, N3), ErrorReason.NOT_A_REPLICA, "n3");
         assertRejected(new AdminCommand.PreferPrimary("t", 0, N3), ErrorReason.NODE_NOT_UP, "n3");
     }
 
     @Test
     void aCommandForAnotherEpochAndAnEmptyMoveAreRejected() {
-        assertRejected(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.of(6)), ErrorReason.STALE_EPOCH, "epoch 7");
+        assertRejected(
+                new AdminCommand.Rebalance(Optional.empty(), OptionalLong.of(6)), ErrorReason.STALE_EPOCH, "epoch 7");
         assertRejected(move(Optional.of(N1), Optional.of(N3), OptionalLong.of(-1)), ErrorReason.STALE_EPOCH, "epoch 7");
         assertRejected(
                 move(Optional.empty(), Optional.empty(), OptionalLong.empty()), ErrorReason.NODE_NOT_FOUND, "or both");

@@ -9,7 +9,6 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.Planner;
@@ -44,6 +43,7 @@ import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPromoted;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportRecovered;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;
 import java.util.List;

@@ -6,7 +6,6 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_FILL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.AdminCommand.CreateTable;
 import io.aitta.orchestrator.topology.AdminCommand.DrainNode;
@@ -28,6 +27,7 @@ import io.aitta.orchestrator.topology.TopologyCommand.MoveEnd;
 import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportBalanced;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import java.util.List;
 import java.util.Optional;

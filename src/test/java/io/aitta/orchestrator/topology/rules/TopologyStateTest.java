@@ -4,7 +4,6 @@ import static io.aitta.orchestrator.topology.rules.TopologyDriver.byAdmin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.proto.v1.ErrorReason;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
@@ -27,6 +26,7 @@ import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
 import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.Term;

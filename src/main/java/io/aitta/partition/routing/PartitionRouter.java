@@ -435,7 +435,16 @@ public final class PartitionRouter implements PartitionAccess {
 
     private void take(Replica.Range range, WriteReply response) {
         var request = waiting.get(range.request());
-        if (request != null && request.settle(range.first(), range.count(), response)) {
+        if (request instanceof PendingRequest.KeyRead merged
+                && !merged.members.isEmpty()
+                && response instanceof Rejection rejection
+                && rejection.reason() == ErrorReason.NO_PRIMARY
+                && merged.deadlineNanos - nowNanos() > 0) {
+            // The cause may be one unreadable value, which must not fail the reads of other clients.
+            waiting.remove(range.request());
+            merged.releaseWindow();
+            merged.members.forEach(this::sendKeyRead);
+        } else if (request != null && request.settle(range.first(), range.count(), response)) {
             waiting.remove(range.request());
         }
     }

@@ -324,6 +324,18 @@ class PartitionRouterTest {
         assertThat(reads.get(0)).isNotDone();
     }
 
+    @Test
+    void anUnreadableValueDoesNotFailTheReadsThatItWasMergedWith() {
+        var reads = readInOneRound(ReadLevel.STRONG, ReadLevel.STRONG);
+        remote.get(N2).expectMessageClass(Replica.Read.class).reject(ErrorReason.NO_PRIMARY, "corrupt block");
+
+        remote.get(N2).expectMessageClass(Replica.Read.class).reject(ErrorReason.NO_PRIMARY, "corrupt block");
+        var intact = remote.get(N2).expectMessageClass(Replica.Read.class);
+        intact.replyTo().tell(valuesOf(intact, 5, true));
+        assertThat(values(reads.get(1)).index()).isEqualTo(5);
+        assertThat(reads.get(0)).isCompletedWithValue(new Rejection(ErrorReason.NO_PRIMARY, "corrupt block"));
+    }
+
     private List<CompletionStage<GetReply>> readInOneRound(ReadLevel... levels) {
         placements.primary = Optional.of(N2);
         var reads = new ArrayList<CompletionStage<GetReply>>();

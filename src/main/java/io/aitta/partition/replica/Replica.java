@@ -741,7 +741,7 @@ public final class Replica extends AbstractBehavior<Replica.Command> {
         }
     }
 
-    /** Requeues the proposed writes that the log did not process. The others have been answered or are in flight. */
+    /** Requeues the proposed writes that the log did not process. The others have completed or are in flight. */
     private void takeBackProposal() {
         if (proposing != null) {
             writes.putBack(inFlight.begun() < proposed ? proposing : inFlight.rest());

@@ -205,6 +205,11 @@ public final class RoutingTable {
             return ids.length;
         }
 
+        /** Whether the keys of an atomic request must have one slot. */
+        public boolean isSharded() {
+            return table.getSharded();
+        }
+
         public SlotMap slots() {
             return slots;
         }

@@ -16,6 +16,11 @@ public final class KeyHash {
     /** The number of hash slots, independent of the partition count. */
     public static final int SLOTS = 16_384;
 
+    /** The store groups rows by bucket, which is this many consecutive slots. A partition owns whole buckets. */
+    public static final int SLOTS_PER_BUCKET = 64;
+
+    public static final int BUCKETS = SLOTS / SLOTS_PER_BUCKET;
+
     private static final char[] CRC16 = crc16Table();
 
     private KeyHash() {}

@@ -2,10 +2,32 @@ package io.aitta.common;
 
 /** The consecutive slots that a partition owns, both ends included. See {@link KeyHash}. */
 public record SlotRange(int first, int last) {
+    public static final SlotRange ALL = new SlotRange(0, KeyHash.SLOTS - 1);
+
     public SlotRange {
         if (first < 0 || last < first || last >= KeyHash.SLOTS) {
             throw new IllegalArgumentException("not a range of slots: " + first + " to " + last);
         }
+    }
+
+    public boolean contains(int slot) {
+        return first <= slot && slot <= last;
+    }
+
+    public boolean contains(SlotRange other) {
+        return first <= other.first && other.last <= last;
+    }
+
+    public boolean overlaps(SlotRange other) {
+        return first <= other.last && other.first <= last;
+    }
+
+    public int firstBucket() {
+        return first / KeyHash.SLOTS_PER_BUCKET;
+    }
+
+    public int lastBucket() {
+        return last / KeyHash.SLOTS_PER_BUCKET;
     }
 
     /** One of {@code parts} ranges of nearly equal size, as the partitions of a new table get them. */

@@ -1,0 +1,17 @@
+package io.aitta.kv;
+
+import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.Slots;
+
+/** The stored form of a {@link SlotRange}, which the client library uses without the record formats. */
+public final class SlotRanges {
+    private SlotRanges() {}
+
+    public static SlotRange decode(Slots slots) {
+        return new SlotRange(slots.getFirst(), slots.getLast());
+    }
+
+    public static Slots encode(SlotRange range) {
+        return Slots.newBuilder().setFirst(range.first()).setLast(range.last()).build();
+    }
+}

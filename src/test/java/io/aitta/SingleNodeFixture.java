@@ -21,7 +21,6 @@ public abstract class SingleNodeFixture {
     @RegisterExtension
     protected static final AittaExtension aitta = AittaExtension.inProcess()
             .set("aitta.node.id", "n1")
-            .set("aitta.table.default-partitions", "1")
             .set("aitta.table.default-replicas", "1")
             .set("aitta.meta.replicas", "1")
             .set("aitta.orchestrator.report-window", "1ms")
@@ -42,7 +41,12 @@ public abstract class SingleNodeFixture {
     /** Recreates the table "default", so that the next write gets version 1. That takes 0.2 s, longer than most tests. */
     protected static void restartVersions() {
         dropTable("default");
-        createTable("default", 1);
+        aitta.client()
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("default")
+                        .setSinglePartition(true)
+                        .build());
     }
 
     protected static String endpoints() {

@@ -97,8 +97,7 @@ class AnythingTypedTest {
 
     /** Not shared, because the commands can do anything to it. */
     @RegisterExtension
-    static final AittaExtension aitta =
-            AittaExtension.inProcess().set("aitta.node.id", "n1").set("aitta.table.default-partitions", "1");
+    static final AittaExtension aitta = AittaExtension.inProcess().set("aitta.node.id", "n1");
 
     @TempDir
     private Path directory;

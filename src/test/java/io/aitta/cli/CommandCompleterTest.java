@@ -46,7 +46,8 @@ class CommandCompleterTest {
                 .extracting(Candidate::descr)
                 .containsExactly("Prints the value of a key.");
         assertThat(offered("table "))
-                .containsExactly("create", "alter", "list", "describe", "drop", "set-replicas", "set-learners");
+                .containsExactly(
+                        "create", "alter", "split", "list", "describe", "drop", "set-replicas", "set-learners");
         assertThat(offered("help table ")).contains("create", "alter");
         assertThat(offered("help ")).contains("get", "txn");
         assertThat(offered("get a ")).isEmpty();

@@ -66,7 +66,6 @@ class MigrationFaultsIT {
         var cluster = stage.cluster(Cluster.Plan.of(4)
                         .withLoopDisks()
                         .with(
-                                "aitta.table.default-partitions=1",
                                 "aitta.orchestrator.repair-after=1h",
                                 "aitta.orchestrator.target-timeout=4s",
                                 // Slows the snapshot transfer down, so that a node can lose power during it.

@@ -58,8 +58,7 @@ class RecoverIT {
 
     @Test
     void aPartitionWithoutItsMajorityRecoversFromTheSurvivorAndReturningNodesCannotUndoIt() {
-        var cluster = stage.cluster(Cluster.Plan.of(4).withCuttableLinks().with("aitta.table.default-partitions=1"))
-                .start();
+        var cluster = stage.cluster(Cluster.Plan.of(4).withCuttableLinks()).start();
         cluster.awaitWhole();
         var client = cluster.client(LONG_TIMEOUT);
         client.admin()

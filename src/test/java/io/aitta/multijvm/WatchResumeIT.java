@@ -42,8 +42,7 @@ class WatchResumeIT {
 
     @Test
     void aWatchResumesAcrossFailoverRestartAndAMoveWithoutAGapOrADuplicate() {
-        var cluster = stage.cluster(Cluster.Plan.of(4).with("aitta.table.default-partitions=1"))
-                .start();
+        var cluster = stage.cluster(Cluster.Plan.of(4)).start();
         var commands = new AdminCommands(cluster);
         var client = cluster.client(LIMIT);
         client.admin()

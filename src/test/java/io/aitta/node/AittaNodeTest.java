@@ -72,7 +72,7 @@ class AittaNodeTest {
     @Test
     void nodesOfOneJvmFormAClusterAndLeaveNoTemporaryFiles() throws Exception {
         List<Path> directories;
-        try (var first = start(AittaNode.builder().set("aitta.table.default-partitions", 1));
+        try (var first = start(AittaNode.builder());
                 var second =
                         start(AittaNode.builder().seeds(first.clusterAddress())).awaitReady(TIMEOUT);
                 var client = clientOf(second)) {

@@ -75,10 +75,7 @@ class PortFuzzTest {
 
     @BeforeAll
     static void startNode() {
-        node = AittaNode.builder()
-                .set("aitta.table.default-partitions", 1)
-                .start()
-                .awaitReady(Duration.ofMinutes(1));
+        node = AittaNode.builder().start().awaitReady(Duration.ofMinutes(1));
         firstRun = node.current();
         client = AittaClient.builder()
                 .endpoints(node.endpoint())

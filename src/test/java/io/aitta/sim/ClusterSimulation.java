@@ -133,8 +133,7 @@ final class ClusterSimulation {
         ids.forEach(id -> nodes.put(id, new SimNode(this, id)));
         var table = new AdminCommand.CreateTable(
                 "t", OptionalInt.of(partitions), OptionalInt.of(3), TableOptions.getDefaultInstance());
-        var defaults = new TopologyCommand.TableDefaults(partitions, 3);
-        change(new TopologyCommand.BootstrapCluster("c", initialVoters, ids.subList(0, 3), 3, table, defaults));
+        change(new TopologyCommand.BootstrapCluster("c", initialVoters, ids.subList(0, 3), 3, table, 3));
     }
 
     NodeInfo info(int number) {

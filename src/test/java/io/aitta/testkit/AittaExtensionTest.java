@@ -72,7 +72,7 @@ class AittaExtensionTest {
     @Nested
     class InANestedClass {
         @RegisterExtension
-        final AittaExtension own = AittaExtension.inProcess().set("aitta.table.default-partitions", 1);
+        final AittaExtension own = AittaExtension.inProcess();
 
         @Test
         void onlySharedExtensionsShareTheirNode() {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Timeout(240)
 class ForkedNodeIT {
     @RegisterExtension
-    static final AittaExtension aitta = AittaExtension.cluster(1).set("aitta.table.default-partitions", 1);
+    static final AittaExtension aitta = AittaExtension.cluster(1);
 
     @Test
     void aPausedNodeDoesNotRespond() {

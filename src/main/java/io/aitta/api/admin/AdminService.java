@@ -50,6 +50,8 @@ import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.proto.v1.SplitTableResponse;
 import io.aitta.proto.v1.Topology;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.TransferPrimaryResponse;
@@ -87,6 +89,11 @@ record AdminService(
     @Override
     public CompletionStage<AlterTableResponse> alterTable(AlterTableRequest request) {
         return tables.alterTable(request, call);
+    }
+
+    @Override
+    public CompletionStage<SplitTableResponse> splitTable(SplitTableRequest request) {
+        return tables.splitTable(request, call);
     }
 
     @Override

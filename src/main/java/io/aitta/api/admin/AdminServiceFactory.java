@@ -52,7 +52,7 @@ public record AdminServiceFactory(
             BiFunction<Epoch, Epoch, CompletionStage<HistoryReply<List<TopologyHistory>>>> history,
             Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
         var live = new LiveStateCollector(agents, health);
-        var tables = new TableService(commands, messages, limits);
+        var tables = new TableService(commands, view, messages, limits);
         var nodes = new NodeService(commands, view, messages, live);
         var replicas = new ReplicaService(commands, view, messages, live, planned);
         var topology = new TopologyService(messages, past, history);

@@ -43,6 +43,8 @@ final class PublicTopology {
         TableInfo table = topology.table(partition.id().table()).orElseThrow();
         Move move = moves.get(partition.id());
         return partition.message().toBuilder()
+                .clearReplicas()
+                .addAllReplicas(topology.routedLike(partition).message().getReplicasList())
                 .setReplicasWanted(table.replicasWantedOf(partition))
                 .setMigration(move == null ? 0 : move.id())
                 .build();

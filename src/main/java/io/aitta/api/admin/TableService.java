@@ -4,8 +4,14 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.TableNames;
 import io.aitta.api.TopologySource;
+import io.aitta.common.SlotRange;
 import io.aitta.node.config.LimitSettings;
+import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.Splits;
+import io.aitta.orchestrator.topology.TopologyCommand;
+import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.AlterTableResponse;
@@ -23,10 +29,13 @@ import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.proto.v1.SplitTableResponse;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.proto.v1.Topology;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -34,7 +43,7 @@ import java.util.concurrent.CompletionStage;
  * Lists and describes tables from the topology that this node knows, and sends requested changes to the orchestrator.
  * Thread-safe.
  */
-record TableService(AdminCommandSender commands, TopologySource messages, LimitSettings limits) {
+record TableService(AdminCommandSender commands, TopologyView view, TopologySource messages, LimitSettings limits) {
     CompletionStage<CreateTableResponse> createTable(CreateTableRequest request, Call call) {
         changeable(request.getName());
         if (request.hasPartitions() && outside(request.getPartitions(), TopologyState.MAX_PARTITIONS)) {
@@ -42,7 +51,11 @@ record TableService(AdminCommandSender commands, TopologySource messages, LimitS
                     ErrorReason.BAD_PARTITIONS,
                     "partitions",
                     Integer.toUnsignedString(request.getPartitions())
-                            + " partitions: a table has 1 to 4,096; leave it out for the cluster's default");
+                            + " partitions: a table has 1 to 256; leave it out to start with one");
+        }
+        if (request.getSinglePartition() && request.getPartitions() > 1) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_PARTITIONS, "partitions", "a single-partition table cannot have more partitions");
         }
         if (request.hasReplicas() && outside(request.getReplicas(), TopologyState.MAX_REPLICAS)) {
             throw ApiException.inField(
@@ -54,7 +67,9 @@ record TableService(AdminCommandSender commands, TopologySource messages, LimitS
         check(request.getOptions());
         var command = new AdminCommand.CreateTable(
                 request.getName(),
-                request.hasPartitions() ? OptionalInt.of(request.getPartitions()) : OptionalInt.empty(),
+                request.getSinglePartition()
+                        ? OptionalInt.empty()
+                        : OptionalInt.of(Math.max(1, request.getPartitions())),
                 request.hasReplicas() ? OptionalInt.of(request.getReplicas()) : OptionalInt.empty(),
                 request.getOptions());
         return commands.send(command, call).thenApply(done -> {
@@ -69,19 +84,48 @@ record TableService(AdminCommandSender commands, TopologySource messages, LimitS
     CompletionStage<AlterTableResponse> alterTable(AlterTableRequest request, Call call) {
         changeable(request.getName());
         var options = request.getOptions();
-        if (options.equals(TableOptions.getDefaultInstance())) {
+        if (options.equals(TableOptions.getDefaultInstance()) && !request.getSharded()) {
             throw AdminValidator.badOption(
                     "options",
-                    "nothing to alter; give default_time_to_live_millis, default_read_consistency or"
+                    "nothing to alter; give sharded, default_time_to_live_millis, default_read_consistency or"
                             + " max_value_bytes");
         }
         check(options);
-        var command = new AdminCommand.AlterTable(request.getName(), options);
+        var command = new AdminCommand.AlterTable(request.getName(), options, request.getSharded());
         return commands.send(command, call).thenApply(done -> {
             var response = AlterTableResponse.newBuilder().setEpoch(done.epoch());
             AdminValidator.tableIfKnown(messages.current(), request.getName()).ifPresent(response::setTable);
             return response.build();
         });
+    }
+
+    CompletionStage<SplitTableResponse> splitTable(SplitTableRequest request, Call call) {
+        changeable(request.getName());
+        var command = new AdminCommand.SplitTable(
+                request.getName(), request.getCancel() ? OptionalInt.empty() : OptionalInt.of(request.getPartitions()));
+        var now = view.current();
+        List<PartitionInfo> partitions = now.partitionsOf(request.getName());
+        if (!request.getDryRun()) {
+            return commands.send(command, call).thenApply(done -> plan(done.epoch(), partitions, request));
+        }
+        if (TopologyState.decide(now, new TopologyCommand.ByAdmin(command, Set.of())) instanceof Decision.Rejected no) {
+            throw AdminCommandSender.rejected(
+                    no.rejection().reason(), no.rejection().message());
+        }
+        return CompletableFuture.completedFuture(plan(now.epoch().value(), partitions, request));
+    }
+
+    private static SplitTableResponse plan(long epoch, List<PartitionInfo> partitions, SplitTableRequest request) {
+        var response = SplitTableResponse.newBuilder().setEpoch(epoch);
+        for (SlotRange slots : Splits.plan(partitions, request.getPartitions())) {
+            partitions.stream()
+                    .filter(source -> source.slots().contains(slots))
+                    .forEach(source -> response.addPartitionsBuilder()
+                            .setFirstSlot(slots.first())
+                            .setLastSlot(slots.last())
+                            .setSource(source.id().partition()));
+        }
+        return response.build();
     }
 
     private void check(TableOptions options) {

@@ -34,10 +34,11 @@ import picocli.CommandLine.Parameters;
 /** Groups the table commands. */
 @Command(
         name = "table",
-        description = "Creates, alters, shows and drops tables.",
+        description = "Creates, alters, splits, shows and drops tables.",
         subcommands = {
             TableCommand.CreateCommand.class,
             TableCommand.AlterCommand.class,
+            TableSplitCommand.class,
             TableCommand.ListCommand.class,
             TableCommand.DescribeCommand.class,
             TableCommand.DropCommand.class,
@@ -49,12 +50,13 @@ final class TableCommand extends CommandGroup {
             name = "create",
             description = {
                 "Creates a table.",
-                "Returns when all partitions accept writes, or with a warning if some do not yet. The number "
-                        + "of partitions cannot be changed later: choose several for each node that the cluster may "
-                        + "ever have."
+                "The table is sharded: it starts as one partition, and splits as it grows. The keys of a transaction "
+                        + "must have one slot, so give them the same {hash tag}.",
+                "Returns when all partitions accept writes, or with a warning if some do not yet."
             },
             footer = {
                 "  aitta table create users",
+                "  aitta table create config --single-partition",
                 "  aitta table create events --partitions 64 --replicas 3 --default-ttl 30d",
                 "  aitta table create cache --default-consistency eventual --max-value-size 64KiB"
             })
@@ -65,8 +67,11 @@ final class TableCommand extends CommandGroup {
                 description = "1 to 64 letters, digits, '-', '_' and '.', beginning with a letter or a digit.")
         private String name;
 
-        @Option(names = "--partitions", paramLabel = "N", description = "1 to 4096 (default: the cluster's).")
+        @Option(names = "--partitions", paramLabel = "N", description = "Split in advance: 1 to 256 (default: 1).")
         private Integer partitions;
+
+        @Option(names = "--single-partition", description = "Never split, and allow transactions on any keys.")
+        private boolean singlePartition;
 
         @Option(
                 names = "--replicas",
@@ -80,7 +85,9 @@ final class TableCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            var request = createRequest(name, partitions, replicas).setOptions(options.options());
+            var request = createRequest(name, partitions, replicas)
+                    .setSinglePartition(singlePartition)
+                    .setOptions(options.options());
             var response = admin().createTable(request.build());
             printResult(
                     "table " + name + " created: " + response.getTable().getPartitions() + " partitions, "

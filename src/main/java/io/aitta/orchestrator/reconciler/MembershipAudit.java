@@ -18,11 +18,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * Finds groups whose members differ from the topology while no move is in progress. A lost or outdated orchestrator may
  * have left such differences. All partitions are checked when an orchestrator starts, and each partition again when a
- * move of it has finished. Not thread-safe.
+ * move or split of it has finished. Not thread-safe.
  */
 final class MembershipAudit {
     /** The maximum number of partitions that are checked at the same time. */
@@ -44,6 +45,11 @@ final class MembershipAudit {
         return inProgress.keySet();
     }
 
+    /** Whether the group is known to have the members that the topology lists. */
+    boolean hasPassed(PartitionId id) {
+        return !waiting.contains(id) && !inProgress.containsKey(id) && !moving.contains(id);
+    }
+
     /** Learners that are voters in their groups. */
     List<Preference> promoted() {
         return promoted;
@@ -61,13 +67,14 @@ final class MembershipAudit {
         promoted = new ArrayList<>();
         missing = new ArrayList<>();
         Topology topology = now.topology();
-        Set<PartitionId> nowMoving = topology.moves().byPartition().keySet();
+        var nowMoving = new TreeSet<>(topology.moves().byPartition().keySet());
+        nowMoving.addAll(topology.splitting().keySet());
         if (!hasBegun) {
             hasBegun = true;
             topology.partitions().forEach(partition -> waiting.add(partition.id()));
         }
         moving.stream().filter(partition -> !nowMoving.contains(partition)).forEach(waiting::add);
-        moving = Set.copyOf(nowMoving);
+        moving = nowMoving;
         requeueSilent(now.nowNanos());
         while (inProgress.size() < AT_ONCE && !waiting.isEmpty()) {
             PartitionId next = waiting.iterator().next();
@@ -94,7 +101,7 @@ final class MembershipAudit {
         PartitionInfo partition = now.topology().partition(id).orElse(null);
         PartitionReport report = now.report(id);
         if (partition == null || moving.contains(id)) {
-            // The partition is checked again when the move has finished.
+            // The partition is checked again when the move or split has finished.
             inProgress.remove(id);
             return;
         }

@@ -221,6 +221,10 @@ final class MoveBacklog {
                 || planned.from()
                         .filter(from -> times.isUp(from) && partition.voters().contains(from))
                         .isEmpty();
-        return isTargetThere && isSpare && !partition.recovering() && times.isMajorityUp(partition);
+        return isTargetThere
+                && isSpare
+                && !partition.recovering()
+                && !topology.splitting().containsKey(partition.id())
+                && times.isMajorityUp(partition);
     }
 }

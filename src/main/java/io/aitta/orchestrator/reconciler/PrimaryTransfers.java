@@ -119,7 +119,9 @@ final class PrimaryTransfers {
         var all = new LinkedHashMap<PartitionId, Wanted>();
         for (PartitionInfo partition : now.topology().partitions()) {
             Optional<NodeId> primary = partition.primary().map(Primary::node).filter(now.times()::isUp);
-            if (primary.isPresent() && !partition.recovering()) {
+            if (primary.isPresent()
+                    && !partition.recovering()
+                    && !now.topology().splitting().containsKey(partition.id())) {
                 Move move = moves.get(partition.id());
                 target(partition, primary.get(), move, now).ifPresent(candidate -> all.put(partition.id(), candidate));
             }

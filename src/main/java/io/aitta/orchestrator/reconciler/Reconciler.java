@@ -14,7 +14,10 @@ import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
+import io.aitta.orchestrator.topology.TopologyCommand.BeginSplits;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
+import io.aitta.orchestrator.topology.TopologyCommand.PlannedSplit;
+import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -29,7 +32,8 @@ import java.util.function.Function;
 
 /**
  * The orchestrator's control loop: it starts the moves that the {@link Planner} proposes, advances them by
- * {@link MoveSteps}, completes them, and transfers primary roles to the preferred replicas. Deterministic: its inputs
+ * {@link MoveSteps}, completes them, begins the splits that the {@link SplitPolicy} wants, and transfers primary roles
+ * to the preferred replicas. Deterministic: its inputs
  * are the time, the state of the nodes and reports on groups; its outputs are commands for the topology and for
  * primaries. Besides the topology, it only remembers how long nodes have been unreachable and what it has tried, so
  * another instance can take over at any time.
@@ -134,10 +138,13 @@ public final class Reconciler {
         List<PartitionId> recovered = recover(now);
 
         var writes = new ArrayList<TopologyCommand>();
-        // This command comes first, because it is only valid in the current epoch.
+        // These two commands come first, because they are only valid in the current epoch.
         List<PlannedMove> begun = new ArrayList<>(backlog.begin(now));
         begun.addAll(audit.missing());
         writes.addAll(commandFor(begun, moves -> new BeginMoves(topology.epoch(), moves, wallMillis)));
+        List<PlannedSplit> splits = splits(now);
+        writes.addAll(
+                commandFor(splits, all -> new BeginSplits(topology.epoch(), all, settings.balanceAutomatically())));
         List<Preference> promoted = new ArrayList<>(audit.promoted());
         promoted.addAll(driver.promoted());
         writes.addAll(commandFor(promoted, TopologyCommand.ReportPromoted::new));
@@ -145,7 +152,7 @@ public final class Reconciler {
         writes.addAll(commandFor(primaries(now), TopologyCommand.ReportPrimaries::new));
         writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
         writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
-        writes.addAll(forBalance(topology, up, back));
+        writes.addAll(forBalance(topology, up, back, splits));
         writes.addAll(removals(topology, up));
         last = Optional.of(topology);
         Set<PartitionId> watch = watch(topology);
@@ -156,6 +163,23 @@ public final class Reconciler {
                 backlog.size(),
                 backlog.shortages(),
                 wakeAt(!watch.isEmpty(), nowNanos));
+    }
+
+    /** The splits that may begin now. Those that are stuck without a majority do not count towards the limit. */
+    private List<PlannedSplit> splits(ReconcileContext now) {
+        Topology topology = now.topology();
+        long halves = topology.splitting().keySet().stream()
+                .flatMap(id -> topology.partition(id).stream())
+                .filter(times::isMajorityUp)
+                .count();
+        return SplitPolicy.wanted(topology)
+                .filter(split -> audit.hasPassed(split.partition()))
+                .filter(split -> topology.partition(split.partition())
+                        .filter(times::isMajorityUp)
+                        .filter(parent -> TopologyState.maySplit(topology, parent))
+                        .isPresent())
+                .limit(Math.max(0, 2 - halves / 2))
+                .toList();
     }
 
     /** Returns one command for all the items, or no command if the list is empty. */
@@ -205,10 +229,12 @@ public final class Reconciler {
         return done;
     }
 
-    private List<TopologyCommand> forBalance(Topology topology, Set<NodeId> up, Set<NodeId> back) {
+    private List<TopologyCommand> forBalance(
+            Topology topology, Set<NodeId> up, Set<NodeId> back, List<PlannedSplit> splits) {
         var writes =
                 new ArrayList<>(commandFor(backlog.takePreferences(topology), TopologyCommand.PreferPrimaries::new));
         var balanced = new HashSet<>(backlog.balanced(topology));
+        splits.forEach(split -> balanced.remove(split.partition().table()));
         if (settings.balanceAutomatically()) {
             // These nodes were lost, so their replicas were rebuilt elsewhere, and tables were placed without them.
             if (!back.isEmpty()) {
@@ -257,6 +283,7 @@ public final class Reconciler {
         topology.partitions().stream()
                 .filter(PartitionInfo::recovering)
                 .forEach(partition -> watch.add(partition.id()));
+        watch.addAll(topology.splitting().keySet());
         watch.addAll(transfers.watched());
         watch.addAll(audit.watched());
         return watch;

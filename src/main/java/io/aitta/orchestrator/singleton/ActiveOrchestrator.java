@@ -289,7 +289,7 @@ final class ActiveOrchestrator extends Phase {
         return new TopologyCommand.ByAdmin(
                 ((Work.Admin) begun).waiting().change().command(),
                 shared.health.up(),
-                shared.settings.tableDefaults(),
+                shared.settings.defaultReplicas(),
                 System.currentTimeMillis());
     }
 

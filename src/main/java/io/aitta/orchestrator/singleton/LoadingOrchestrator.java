@@ -144,15 +144,19 @@ final class LoadingOrchestrator extends Phase {
                             : missing.stream().map(NodeId::value).collect(Collectors.joining(", "))));
         }
         List<NodeInfo> nodes = shared.hellos.values().stream().map(Hello::node).toList();
+        int partitions = shared.settings.firstTablePartitions();
         var firstTable = new AdminCommand.CreateTable(
-                FIRST_TABLE, OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance());
+                FIRST_TABLE,
+                partitions == 1 ? OptionalInt.empty() : OptionalInt.of(partitions),
+                OptionalInt.empty(),
+                TableOptions.getDefaultInstance());
         var command = new TopologyCommand.BootstrapCluster(
                 cluster.clusterId(),
                 nodes,
                 cluster.metaMembers(),
                 shared.settings.metaReplicas(),
                 firstTable,
-                shared.settings.tableDefaults());
+                shared.settings.defaultReplicas());
         var decision = (Decision.Changed) TopologyState.decide(Topology.EMPTY, command);
         initial = decision.next();
         var change = MetaStore.record(decision, RecentRequests.changeId(), System.currentTimeMillis());

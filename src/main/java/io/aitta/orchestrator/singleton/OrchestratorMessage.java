@@ -33,6 +33,7 @@ public sealed interface OrchestratorMessage {
                     @JsonSubTypes({
                         @Type(AdminCommand.CreateTable.class),
                         @Type(AdminCommand.AlterTable.class),
+                        @Type(AdminCommand.SplitTable.class),
                         @Type(AdminCommand.DropTable.class),
                         @Type(AdminCommand.SetNodeWeight.class),
                         @Type(AdminCommand.SetNodeZone.class),

@@ -4,7 +4,6 @@ import com.typesafe.config.Config;
 import io.aitta.node.config.ConfigException;
 import io.aitta.node.config.ConfigSection;
 import io.aitta.orchestrator.reconciler.Reconciler;
-import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import java.time.Duration;
 import java.util.List;
@@ -21,7 +20,8 @@ public record OrchestratorSettings(
         List<String> seeds,
         int expectNodes,
         int metaReplicas,
-        TableDefaults tableDefaults,
+        int firstTablePartitions,
+        int defaultReplicas,
         Duration helloInterval,
         Duration settle,
         Duration duplicateGrace,
@@ -41,9 +41,8 @@ public record OrchestratorSettings(
                 config.getStringList("aitta.node.seeds"),
                 ConfigSection.of(config, "aitta.bootstrap").integer("expect-nodes", 1, 1_000),
                 metaReplicas,
-                new TableDefaults(
-                        table.integer("default-partitions", 1, TopologyState.MAX_PARTITIONS),
-                        table.integer("default-replicas", 1, TopologyState.MAX_REPLICAS)),
+                table.integer("default-partitions", 1, TopologyState.MAX_PARTITIONS),
+                table.integer("default-replicas", 1, TopologyState.MAX_REPLICAS),
                 config.getDuration("aitta.bootstrap.hello-interval"),
                 config.getDuration("aitta.bootstrap.settle"),
                 config.getDuration("aitta.bootstrap.duplicate-grace"),

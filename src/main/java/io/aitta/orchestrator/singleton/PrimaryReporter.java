@@ -104,7 +104,11 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
     private static boolean isSettled(Topology topology, PartitionId id, Primary primary) {
         PartitionInfo partition = topology.partition(id).orElse(null);
         if (partition == null) {
-            return !id.equals(PartitionId.META)
+            // A replica may apply a split before its node learns of the child.
+            boolean isChild = topology.partition(new PartitionId(id.table(), id.tableEpoch(), 0))
+                    .isPresent();
+            return !isChild
+                    && !id.equals(PartitionId.META)
                     && id.tableEpoch() <= topology.epoch().value();
         }
         boolean isKnown = !primary.term().isNewerThan(partition.term());

@@ -144,6 +144,7 @@ final class ReconcilerLoop {
         if (isWriting) {
             decided.stream()
                     .filter(command -> !(command instanceof TopologyCommand.BeginMoves
+                            || command instanceof TopologyCommand.BeginSplits
                             || command instanceof TopologyCommand.ReportBalanced))
                     .forEach(this::keep);
             return;

@@ -10,15 +10,26 @@ import java.util.OptionalLong;
 /** An administrator's command to change the topology. Moves that result from it follow in the background. */
 public sealed interface AdminCommand {
     /**
-     * @param partitions 1 to 4,096; empty: the default
+     * @param partitions of a sharded table, 1 to 256; empty: a single-partition table
      * @param replicas 1 to 7; empty: the default, or the number of nodes if that is lower
      * @param options defaults for requests to the table
      */
     record CreateTable(String name, OptionalInt partitions, OptionalInt replicas, TableOptions options)
             implements AdminCommand {}
 
-    /** Changes options of a table. Options that are absent stay as they are. */
-    record AlterTable(String name, TableOptions options) implements AdminCommand {}
+    /**
+     * Changes options of a table. Options that are absent stay as they are.
+     *
+     * @param sharded true makes the table sharded; false leaves its kind as it is
+     */
+    record AlterTable(String name, TableOptions options, boolean sharded) implements AdminCommand {
+        public AlterTable(String name, TableOptions options) {
+            this(name, options, false);
+        }
+    }
+
+    /** @param partitions the number that the table should reach; empty: cancels the splits that have not begun */
+    record SplitTable(String name, OptionalInt partitions) implements AdminCommand {}
 
     /** Removes the table from the topology. Its data is removed a little later. */
     record DropTable(String name) implements AdminCommand {}

@@ -98,6 +98,14 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         return record.getRecovering();
     }
 
+    /** The partition from which this one is being split. A split is over when the child has reported a primary. */
+    public Optional<PartitionId> splittingFrom() {
+        return message().hasParent() && message().getTerm() == 0
+                ? Optional.of(
+                        new PartitionId(id.table(), id.tableEpoch(), message().getParent()))
+                : Optional.empty();
+    }
+
     public boolean keepsLearners() {
         return record.getKeepsLearners();
     }
@@ -134,6 +142,16 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
         var next = record.toBuilder();
         next.getPartitionBuilder().setFirstSlot(slots.first()).setLastSlot(slots.last());
         return new PartitionInfo(next.build());
+    }
+
+    /** A partition that is split from this one. Its initial voters may vote before they have its data. */
+    PartitionInfo child(int number, SlotRange slots) {
+        var next = record.toBuilder();
+        next.getPartitionBuilder()
+                .setPartition(number)
+                .setParent(id.partition())
+                .clearTerm();
+        return placed(next, replicas, voters(), Optional.empty()).withSlots(slots);
     }
 
     public PartitionInfo withReplicasWanted(int wanted) {

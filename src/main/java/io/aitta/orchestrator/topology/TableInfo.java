@@ -29,13 +29,14 @@ public final class TableInfo extends RecordView<TableRecord> {
         }
     }
 
-    /** A new table with the default options. */
+    /** A new table with the default options. It is sharded if it has several partitions. */
     public TableInfo(String name, Epoch createdEpoch, int partitions, int replicas) {
         this(TableRecord.newBuilder()
                 .setTable(Table.newBuilder()
                         .setName(name)
                         .setCreatedEpoch(createdEpoch.value())
                         .setPartitions(partitions)
+                        .setSharded(partitions > 1)
                         .setReplicas(replicas)
                         .setOptions(DEFAULT_OPTIONS))
                 .build());
@@ -58,6 +59,22 @@ public final class TableInfo extends RecordView<TableRecord> {
         return message().getPartitions();
     }
 
+    /** Whether the table may split. */
+    public boolean isSharded() {
+        return message().getSharded();
+    }
+
+    /** The number of partitions after the splits that an administrator has requested. */
+    public int partitionsWanted() {
+        return Math.max(partitions(), message().getPartitionsWanted());
+    }
+
+    /** The wanted number of voters and learners of all wanted partitions. */
+    public long totalReplicasWanted() {
+        return (long) partitionsWanted()
+                * message().getLearnersMap().values().stream().reduce(replicas(), Integer::sum);
+    }
+
     /** The wanted number of voters of each partition. There may be fewer if nodes are missing. */
     public int replicas() {
         return message().getReplicas();
@@ -76,6 +93,19 @@ public final class TableInfo extends RecordView<TableRecord> {
     public TableInfo withOptions(TableOptions options) {
         var known = options.toBuilder().setUnknownFields(UnknownFieldSet.getDefaultInstance());
         return with(table -> table.mergeOptions(known.build()));
+    }
+
+    public TableInfo withSharded(boolean sharded) {
+        return with(table -> table.setSharded(sharded));
+    }
+
+    public TableInfo withPartitionsWanted(int wanted) {
+        return with(table -> table.setPartitionsWanted(wanted > partitions() ? wanted : 0));
+    }
+
+    /** With one more partition. */
+    public TableInfo afterSplit() {
+        return with(table -> table.setPartitions(partitions() + 1)).withPartitionsWanted(partitionsWanted());
     }
 
     public TableInfo withReplicas(int replicas) {

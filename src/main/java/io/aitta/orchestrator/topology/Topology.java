@@ -38,6 +38,7 @@ public final class Topology {
     private final Map<String, List<PartitionInfo>> partitions;
     private final Moves moves;
     private final List<RemovedNodeRecord> removed;
+    private final Map<PartitionId, PartitionId> splitting = new TreeMap<>();
     // Both are created when they are first needed. If two threads do so at the same time, this does no harm.
     private volatile Map<NodeId, List<PartitionInfo>> byNode;
     volatile byte[] encoded;
@@ -81,6 +82,12 @@ public final class Topology {
         this.tables = ordered(tablesByName);
         this.partitions = ordered(partitionsByTable);
         checkMoves();
+        for (PartitionInfo child : partitions()) {
+            child.splittingFrom().ifPresent(parent -> {
+                splitting.put(parent, child.id());
+                splitting.put(child.id(), parent);
+            });
+        }
     }
 
     private void checkMoves() {
@@ -159,6 +166,16 @@ public final class Topology {
         var all = new ArrayList<PartitionInfo>();
         partitions.values().forEach(all::addAll);
         return all;
+    }
+
+    /** Both halves of the splits in progress, each mapped to the other. They neither move nor split. */
+    public Map<PartitionId, PartitionId> splitting() {
+        return Collections.unmodifiableMap(splitting);
+    }
+
+    /** The partition whose primary gets this one's requests: its parent during a split, and otherwise itself. */
+    public PartitionInfo routedLike(PartitionInfo partition) {
+        return partition.splittingFrom().flatMap(this::partition).orElse(partition);
     }
 
     public int partitionCount() {

@@ -92,6 +92,17 @@ public final class TopologyBuilder {
         return this;
     }
 
+    /** Gives the upper half of a partition's slots to a new partition, and returns that. */
+    public PartitionInfo split(PartitionId id) {
+        List<PartitionInfo> ofTable = partitions.get(id.table());
+        PartitionInfo parent = ofTable.get(id.partition());
+        PartitionInfo child = parent.child(ofTable.size(), Splits.upperHalf(parent.slots()));
+        ofTable.set(id.partition(), parent.withSlots(Splits.lowerHalf(parent.slots())));
+        ofTable.add(child);
+        put(tables.get(id.table()).afterSplit());
+        return child;
+    }
+
     public long nextMoveId() {
         return movesBegun + 1;
     }

@@ -22,23 +22,21 @@ public sealed interface TopologyCommand {
             List<NodeId> metaMembers,
             int metaReplicas,
             AdminCommand.CreateTable firstTable,
-            TableDefaults defaults)
+            int defaultReplicas)
             implements TopologyCommand {}
-
-    record TableDefaults(int partitions, int replicas) {}
 
     /**
      * An admin command, with the context in which it is decided.
      *
      * @param up nodes that can be reached now; only they get new replicas
-     * @param defaults for a new table
+     * @param defaultReplicas for a new table
      * @param nowMillis since 1970
      */
-    record ByAdmin(AdminCommand command, Set<NodeId> up, TableDefaults defaults, long nowMillis)
+    record ByAdmin(AdminCommand command, Set<NodeId> up, int defaultReplicas, long nowMillis)
             implements TopologyCommand {
         /** A command that depends neither on the defaults nor on the time. */
         public ByAdmin(AdminCommand command, Set<NodeId> up) {
-            this(command, up, new TableDefaults(1, 1), 0);
+            this(command, up, 1, 0);
         }
     }
 
@@ -55,6 +53,17 @@ public sealed interface TopologyCommand {
      * {@code expected} is not the current epoch.
      */
     record BeginMoves(Epoch expected, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
+
+    /**
+     * Halves these partitions. Those that may not split now are left out. Rejected with STALE_EPOCH if {@code expected}
+     * is not the current epoch.
+     *
+     * @param balance whether their tables are balanced afterwards
+     */
+    record BeginSplits(Epoch expected, List<PlannedSplit> splits, boolean balance) implements TopologyCommand {}
+
+    /** @param reason for the history, such as "on request" */
+    record PlannedSplit(PartitionId partition, String reason) {}
 
     /** Cancels a move whose node is unreachable for too long, even if the new replica is already a voter. */
     record AbortMove(long id) implements TopologyCommand {}

@@ -40,7 +40,7 @@ class TopologyServiceTest {
             1,
             new AdminCommand.CreateTable(
                     "users", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance()),
-            new TopologyCommand.TableDefaults(1, 3));
+            3);
 
     private final List<Topology> epochs = new ArrayList<>();
     private final List<TopologyHistory> changes = new ArrayList<>();

@@ -93,6 +93,7 @@ class GrpcAuthorizerTest {
             "Admin/DropTable",
             "Admin/SetTableReplicas",
             "Admin/SetTableLearners",
+            "Admin/SplitTable",
             "Admin/CompareReplicas");
 
     private static final String PIPELINE = "Kv/Pipeline";

@@ -65,6 +65,7 @@ class MessageSerializationTest {
         survives(new OrchestratorMessage.Change(new AdminCommand.DropTable("t"), requester));
         survives(new OrchestratorMessage.ReportPrimaries(
                 List.of(new PrimaryReport(new PartitionId("t", 1, 2), new Primary(new Term(3), new NodeId("n1"))))));
+        survives(new OrchestratorMessage.Change(new AdminCommand.SplitTable("t", OptionalInt.of(8)), requester));
         survives(new OrchestratorMessage.Stop());
     }
 

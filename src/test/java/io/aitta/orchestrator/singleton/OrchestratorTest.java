@@ -29,7 +29,6 @@ import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
-import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.raft.LogIndex;
@@ -779,7 +778,8 @@ class OrchestratorTest {
                 List.of(),
                 expectNodes,
                 3,
-                new TableDefaults(16, 3),
+                16,
+                3,
                 Duration.ofSeconds(1),
                 Duration.ofMillis(300),
                 Duration.ofMillis(300),

@@ -55,20 +55,23 @@ final class RandomCommands {
                         ? new TopologyCommand.AbortMove(move())
                         : new TopologyCommand.EndMoves(some(this::end), random.nextInt(1_000));
             case 5 ->
-                switch (random.nextInt(3)) {
+                switch (random.nextInt(4)) {
+                    case 2 ->
+                        new TopologyCommand.BeginSplits(
+                                expected(),
+                                some(() -> new TopologyCommand.PlannedSplit(partition(), "at random")),
+                                true);
                     case 0 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
                     case 1 -> new TopologyCommand.ReportBalanced(expected(), some(this::table));
                     default -> new TopologyCommand.ReportRecovered(some(this::partition));
                 };
             case 6 -> recover();
-            default ->
-                new TopologyCommand.ByAdmin(
-                        adminCommand(), up(), new TopologyCommand.TableDefaults(2, 3), random.nextInt(1_000));
+            default -> new TopologyCommand.ByAdmin(adminCommand(), up(), 3, random.nextInt(1_000));
         };
     }
 
     private AdminCommand adminCommand() {
-        return switch (random.nextInt(17)) {
+        return switch (random.nextInt(18)) {
             case 0 ->
                 new AdminCommand.CreateTable(
                         "t" + random.nextInt(3),
@@ -101,6 +104,7 @@ final class RandomCommands {
                         expected);
             }
             case 14 -> new AdminCommand.CancelMove(move());
+            case 16 -> new AdminCommand.SplitTable(table(), OptionalInt.of(random.nextInt(9)));
             case 15 -> new AdminCommand.PreferPrimary(table(), random.nextInt(3), node());
             default ->
                 random.nextBoolean()

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 /** After any sequence of commands, a topology is consistent, and encoding it loses nothing. */
 class TopologyHistoryPropertyTest {
-    private static final TopologyCommand.TableDefaults DEFAULTS = new TopologyCommand.TableDefaults(2, 3);
+    private static final int DEFAULT_REPLICAS = 3;
 
     @Property(tries = 300)
     void afterAnyCommandsItIsConsistentAndRoundTrips(@ForAll @Size(min = 1, max = 80) List<Long> seeds) {
@@ -108,8 +108,8 @@ class TopologyHistoryPropertyTest {
         }
         List<NodeId> ids = nodes.stream().map(NodeInfo::id).toList();
         var first = new AdminCommand.CreateTable(
-                "t0", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance());
-        var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULTS);
+                "t0", OptionalInt.of(2), OptionalInt.empty(), TableOptions.getDefaultInstance());
+        var found = new TopologyCommand.BootstrapCluster("c", nodes, ids.subList(0, 3), 3, first, DEFAULT_REPLICAS);
         return Topologies.after(Topology.EMPTY, found);
     }
 }

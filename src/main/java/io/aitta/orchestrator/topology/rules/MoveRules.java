@@ -49,6 +49,10 @@ final class MoveRules {
                     Validation.name(partition.id()) + " has a move in progress, number " + inProgress.id()
                             + "; wait until it is over, or cancel it");
         }
+        Validation.rejectIf(
+                topology.splitting().containsKey(partition.id()),
+                ErrorReason.MOVE_IN_PROGRESS,
+                Validation.name(partition.id()) + " is being split; wait until that is over");
         checkNodes(partition, command.from(), command.to());
         command.to().ifPresent(to -> {
             Validation.requireUp(to, now.up());
@@ -154,6 +158,7 @@ final class MoveRules {
     static TopologyBuilder beginPlanned(Topology topology, TopologyCommand.BeginMoves begin) {
         Validation.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
         var taken = new HashSet<>(topology.moves().byPartition().keySet());
+        taken.addAll(topology.splitting().keySet());
         var next = topology.toBuilder();
         for (PlannedMove move : begin.moves()) {
             if (fits(topology, move) && taken.add(move.partition())) {

@@ -17,9 +17,11 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Term;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /** Rules for primaries: reports of new ones, preferred ones, and recovery when a majority is lost. */
 final class PrimaryRules {
@@ -121,10 +123,14 @@ final class PrimaryRules {
             String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
             next.end(move, Move.Outcome.FAILED, why, now.nowMillis());
         }
-        return next.update(partition.id(), lost -> lost.recovering(Set.copyOf(survivors)))
-                .describe(
-                        "%s continues with %s alone: data that only its other replicas had is lost",
-                        Descriptions.of(partition.id()), Descriptions.nodes(survivors));
+        // The survivors may not have applied a split yet. Then the child gets its members from the recovered parent.
+        Stream.of(partition.id(), topology.splitting().get(partition.id()))
+                .filter(Objects::nonNull)
+                .forEach(id -> next.update(id, lost -> lost.recovering(Set.copyOf(survivors)))
+                        .describe(
+                                "%s continues with %s alone: data that only its other replicas had is lost",
+                                Descriptions.of(id), Descriptions.nodes(survivors)));
+        return next;
     }
 
     private static String namesOfUp(List<NodeId> nodes, Set<NodeId> up) {

@@ -35,7 +35,7 @@ final class TableRules {
 
     static TopologyBuilder create(Topology topology, AdminCommand.CreateTable create, ByAdmin now) {
         String name = create.name();
-        int partitions = create.partitions().orElse(now.defaults().partitions());
+        int partitions = create.partitions().orElse(1);
         Validation.rejectIf(!TABLE_NAME.matcher(name).matches(), ErrorReason.BAD_TABLE_NAME, badName(name));
         Validation.rejectIf(
                 topology.table(name).isPresent(),
@@ -52,21 +52,16 @@ final class TableRules {
                 .filter(usable(now.up()))
                 .map(node -> candidate(topology, node))
                 .toList();
-        int wanted = create.replicas().orElse(now.defaults().replicas());
+        int wanted = create.replicas().orElse(now.defaultReplicas());
         // Without a requested number, the table gets as many replicas as possible now, and the others when there are
         // nodes for them.
         int placed = create.replicas().isPresent() ? wanted : Math.max(1, Math.min(wanted, usable.size()));
-        Validation.rejectIf(
-                topology.tables().size() >= TopologyState.MAX_TABLES
-                        || topology.partitionCount() + partitions > TopologyState.MAX_PARTITIONS_OF_CLUSTER
-                        || tooMany(topology, (long) partitions * wanted),
-                ErrorReason.BAD_PARTITIONS,
-                "the cluster would have more than " + TopologyState.MAX_TABLES + " tables, or "
-                        + TopologyState.MAX_PARTITIONS_OF_CLUSTER + " partitions or "
-                        + TopologyState.MAX_REPLICAS_OF_CLUSTER
-                        + " replicas in all tables; ask for fewer or drop a table");
+        var table = new TableInfo(name, topology.epoch().next(), partitions, wanted)
+                .withOptions(create.options())
+                .withSharded(create.partitions().isPresent());
+        checkLimits(topology, table, ErrorReason.BAD_PARTITIONS);
         checkNodes(name, placed, usable.stream().map(Placement.Candidate::id).toList());
-        var table = new TableInfo(name, topology.epoch().next(), partitions, wanted).withOptions(create.options());
+
         var next = add(
                 topology.toBuilder(),
                 table,
@@ -89,7 +84,13 @@ final class TableRules {
         TableInfo table = Validation.ordinaryTable(topology, alter.name(), "altered");
         TableInfo altered = table.withOptions(alter.options());
         var next = topology.toBuilder();
-        return altered.equals(table) ? next : next.put(altered).describe("table '%s' has new options", table.name());
+        if (!altered.equals(table)) {
+            next.put(altered).describe("table '%s' has new options", table.name());
+        }
+        if (alter.sharded() && !table.isSharded()) {
+            next.put(altered.withSharded(true)).describe("table '%s' became sharded", table.name());
+        }
+        return next;
     }
 
     static TopologyBuilder drop(Topology topology, AdminCommand.DropTable drop) {
@@ -117,7 +118,7 @@ final class TableRules {
                     .map(NodeInfo::id)
                     .toList();
             checkNodes(set.table(), set.replicas(), nodes);
-            checkMore(topology, table, set.replicas() - table.replicas());
+            checkLimits(topology, table.withReplicas(set.replicas()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
         List<PartitionInfo> partitions = topology.partitionsOf(table.name());
@@ -145,7 +146,7 @@ final class TableRules {
         int before = table.learners().getOrDefault(set.zone(), 0);
         if (set.count() > before) {
             checkNodesInZone(topology, set);
-            checkMore(topology, table, set.count() - before);
+            checkLimits(topology, table.withLearners(set.zone(), set.count()), ErrorReason.BAD_REPLICAS);
         }
         var next = topology.toBuilder();
         List<PartitionInfo> partitions = topology.partitionsOf(table.name());
@@ -198,23 +199,14 @@ final class TableRules {
                         + "; start more nodes or ask for fewer replicas");
     }
 
-    private static void checkMore(Topology topology, TableInfo table, int more) {
+    static void checkLimits(Topology topology, TableInfo table, ErrorReason reason) {
         Validation.rejectIf(
-                tooMany(topology, (long) table.partitions() * more),
-                ErrorReason.BAD_REPLICAS,
-                "the cluster would have more than " + TopologyState.MAX_REPLICAS_OF_CLUSTER
+                !TopologyState.isWithinLimits(topology, table),
+                reason,
+                "the cluster would have more than " + TopologyState.MAX_TABLES + " tables, or "
+                        + TopologyState.MAX_PARTITIONS_OF_CLUSTER + " partitions or "
+                        + TopologyState.MAX_REPLICAS_OF_CLUSTER
                         + " replicas in all tables; ask for fewer or drop a table");
-    }
-
-    private static boolean tooMany(Topology topology, long more) {
-        long wanted = 0;
-        for (TableInfo table : topology.tables()) {
-            int learners = table.learners().values().stream()
-                    .mapToInt(Integer::intValue)
-                    .sum();
-            wanted += (long) table.partitions() * (table.replicas() + learners);
-        }
-        return wanted + more > TopologyState.MAX_REPLICAS_OF_CLUSTER;
     }
 
     // ---- balancing ----------------------------------------------------------------------------------------------

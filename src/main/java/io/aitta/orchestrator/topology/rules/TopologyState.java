@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.NodeInfo;
+import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -22,7 +23,8 @@ import java.util.stream.Collectors;
 /**
  * The rules for changes of the topology. {@link #decide} returns the topology that follows from a command.
  *
- * <p>The rules themselves are in {@link TableRules}, {@link NodeRules}, {@link MoveRules} and {@link PrimaryRules}.
+ * <p>The rules themselves are in {@link TableRules}, {@link NodeRules}, {@link MoveRules},
+ * {@link SplitRules} and {@link PrimaryRules}.
  */
 public final class TopologyState {
     public static final String META_TABLE = PartitionId.META.table();
@@ -47,6 +49,7 @@ public final class TopologyState {
         rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
         rule(TopologyCommand.RegisterNode.class, NodeRules::register);
         rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
+        rule(TopologyCommand.BeginSplits.class, SplitRules::begin);
         rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));
         rule(TopologyCommand.ReportPromoted.class, MoveRules::promoted);
         rule(TopologyCommand.EndMoves.class, MoveRules::end);
@@ -60,6 +63,7 @@ public final class TopologyState {
 
         commandRule(AdminCommand.CreateTable.class, TableRules::create);
         commandRule(AdminCommand.AlterTable.class, TableRules::alter);
+        commandRule(AdminCommand.SplitTable.class, SplitRules::request);
         commandRule(AdminCommand.DropTable.class, TableRules::drop);
         commandRule(AdminCommand.SetReplicas.class, TableRules::setReplicas);
         commandRule(AdminCommand.SetLearners.class, TableRules::setLearners);
@@ -130,6 +134,21 @@ public final class TopologyState {
                 : new Decision.Changed(working.toBuilder().build(), changes);
     }
 
+    /** Whether the cluster stays within its limits if the table, which may be a new one, is as given. */
+    static boolean isWithinLimits(Topology topology, TableInfo table) {
+        var all = new ArrayList<>(topology.tables());
+        all.removeIf(other -> other.name().equals(table.name()));
+        all.add(table);
+        return all.size() <= MAX_TABLES
+                && all.stream().mapToLong(TableInfo::partitionsWanted).sum() <= MAX_PARTITIONS_OF_CLUSTER
+                && all.stream().mapToLong(TableInfo::totalReplicasWanted).sum() <= MAX_REPLICAS_OF_CLUSTER;
+    }
+
+    /** Whether the rules allow the partition to split now. */
+    public static boolean maySplit(Topology topology, PartitionInfo partition) {
+        return SplitRules.maySplit(topology, partition);
+    }
+
     /** The message for a node whose data directory is not the one that the cluster knows. */
     public static String nodeIdInUse(NodeId id) {
         return "the cluster knows node " + id + " with another data directory; start it with that directory, or with"
@@ -149,7 +168,7 @@ public final class TopologyState {
                 List.of(bootstrap.metaMembers()));
 
         var up = bootstrap.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet());
-        if (decide(withNodes, new ByAdmin(bootstrap.firstTable(), up, bootstrap.defaults(), 0))
+        if (decide(withNodes, new ByAdmin(bootstrap.firstTable(), up, bootstrap.defaultReplicas(), 0))
                 instanceof Decision.Changed created) {
             created.next()
                     .tables()

@@ -33,7 +33,7 @@ final class TopologyDriver {
 
     /** An admin command, with the nodes that are up when it is decided. */
     static TopologyCommand byAdmin(AdminCommand adminCommand, Set<NodeId> up) {
-        return new TopologyCommand.ByAdmin(adminCommand, up, new TopologyCommand.TableDefaults(16, 3), NOW_MILLIS);
+        return new TopologyCommand.ByAdmin(adminCommand, up, 3, NOW_MILLIS);
     }
 
     void accept(AdminCommand adminCommand) {

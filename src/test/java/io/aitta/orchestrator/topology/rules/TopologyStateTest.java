@@ -25,7 +25,6 @@ import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
 import io.aitta.orchestrator.topology.TopologyCommand.RegisterNode;
 import io.aitta.orchestrator.topology.TopologyCommand.ReportPrimaries;
-import io.aitta.orchestrator.topology.TopologyCommand.TableDefaults;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
@@ -48,7 +47,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class TopologyStateTest {
-    private static final TableDefaults DEFAULTS = new TableDefaults(16, 3);
+    private static final int DEFAULT_REPLICAS = 3;
 
     private Topology topology = bootstrapped("n1", "n2", "n3");
 
@@ -78,7 +77,7 @@ class TopologyStateTest {
                 .isEqualTo(3);
         List<NodeInfo> nodes = List.of(node("n1", 1));
         var found = new TopologyCommand.BootstrapCluster(
-                "c1", nodes, List.of(id("n1")), 5, create("default", 1, 1), DEFAULTS);
+                "c1", nodes, List.of(id("n1")), 5, create("default", 1, 1), DEFAULT_REPLICAS);
         topology = Topologies.after(Topology.EMPTY, found);
         assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(5);
         assertThat(topology.partition(PartitionId.META).orElseThrow().voters()).containsExactly(id("n1"));
@@ -118,7 +117,7 @@ class TopologyStateTest {
         accept(byAdmin(
                 new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
                 Set.of(id("n1"))));
-        assertThat(topology.table("u").orElseThrow().partitions()).isEqualTo(16);
+        assertThat(topology.table("u").orElseThrow().partitions()).isEqualTo(1);
     }
 
     @Test
@@ -432,8 +431,8 @@ class TopologyStateTest {
         List<NodeInfo> nodes = Stream.of(names).map(name -> node(name, 1)).toList();
         var ids = nodes.stream().map(NodeInfo::id).toList();
         var first =
-                new CreateTable("default", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance());
-        var found = new TopologyCommand.BootstrapCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULTS);
+                new CreateTable("default", OptionalInt.of(16), OptionalInt.empty(), TableOptions.getDefaultInstance());
+        var found = new TopologyCommand.BootstrapCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULT_REPLICAS);
         return Topologies.after(Topology.EMPTY, found);
     }
 

@@ -1,0 +1,97 @@
+package io.aitta.cli.cluster;
+
+import io.aitta.cli.command.CommandException;
+import io.aitta.cli.command.JsonResponse;
+import io.aitta.cli.command.Numbers;
+import io.aitta.cli.command.Polling;
+import io.aitta.cli.command.Polling.Status;
+import io.aitta.cli.text.ProgressDisplay;
+import io.aitta.cli.text.TextTable;
+import io.aitta.proto.v1.PlannedPartition;
+import io.aitta.proto.v1.SplitTableRequest;
+import io.aitta.proto.v1.SplitTableResponse;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Splits a table ahead of its growth. */
+@Command(
+        name = "split",
+        description = {
+            "Splits a sharded table now, instead of waiting until it grows.",
+            "The widest partitions are halved in the background, so a power of two gives equal partitions. A split "
+                    + "moves no data, and both halves keep serving. The balancer spreads them afterwards. Partitions are "
+                    + "never merged."
+        },
+        footer = {
+            "  aitta table split orders --partitions 8 --dry-run",
+            "  aitta table split orders --partitions 8 --wait",
+            "  aitta table split orders --cancel"
+        })
+@JsonResponse(SplitTableResponse.class)
+final class TableSplitCommand extends AdminCliCommand.ForTable {
+    private static final int BAR_WIDTH = 24;
+
+    @Option(names = "--partitions", paramLabel = "N", description = "The number to reach, at most 256.")
+    private Integer partitions;
+
+    @Option(names = "--cancel", description = "Cancel the requested splits that have not begun.")
+    private boolean cancel;
+
+    @Option(names = "--dry-run", description = "Only print the slot ranges that would result.")
+    private boolean dryRun;
+
+    @Mixin
+    private WaitMixin waiting;
+
+    @Override
+    int execute() {
+        boolean wait = waiting.isGiven();
+        if (cancel == (partitions != null)) {
+            throw CommandException.badInput("give either --partitions or --cancel");
+        }
+        if (dryRun && wait) {
+            throw CommandException.badInput("give either --dry-run or --wait: there is nothing to wait for");
+        }
+        var request =
+                SplitTableRequest.newBuilder().setName(table).setDryRun(dryRun).setCancel(cancel);
+        if (!cancel) {
+            Numbers.checkWithin("--partitions", partitions, 1, Numbers.MAX_PARTITIONS);
+            request.setPartitions(partitions);
+        }
+        var plan = admin().splitTable(request.build());
+        if (dryRun) {
+            return printResult(ranges(plan) + plan.getPartitionsCount() + " partitions; nothing was done", plan);
+        }
+        String result = cancel ? "has no more splits requested" : "will have " + partitions + " partitions";
+        if (wait) {
+            result = "has " + Polling.await(waiting.within(), () -> poll(plan.getEpoch())) + " partitions";
+        }
+        return printResult("table " + table + " " + result + ", epoch " + plan.getEpoch(), plan);
+    }
+
+    private static String ranges(SplitTableResponse plan) {
+        return new TextTable<PlannedPartition>()
+                .column("SLOTS", planned -> planned.getFirstSlot() + "-" + planned.getLastSlot())
+                .column("FROM PARTITION", PlannedPartition::getSource)
+                .of(plan.getPartitionsList());
+    }
+
+    private Status<Long> poll(long epoch) {
+        var now = describeTable(table);
+        if (now.getEpoch() < epoch) {
+            return Status.pending(STALE_RESPONSE);
+        }
+        int wanted = Math.max(now.getTable().getPartitionsWanted(), now.getPartitionsCount());
+        if (!cancel && wanted < partitions) {
+            throw CommandException.notFound(
+                    "the request was cancelled: table " + table + " will have " + wanted + " partitions");
+        }
+        long ready = now.getPartitionsList().stream()
+                .filter(partition -> partition.getTerm() > 0)
+                .count();
+        String state = ready + " of " + wanted + " partitions";
+        progress().show(ProgressDisplay.bar(100 * ready / wanted, BAR_WIDTH) + " " + state + "\n");
+        return ready == wanted ? Status.done(ready) : Status.pending(state);
+    }
+}

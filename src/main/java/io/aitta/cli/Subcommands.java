@@ -65,7 +65,7 @@ final class Subcommands {
             new Alias("leave", ClusterCommands.NODE_REMOVE, "node remove", List.of("--drain")));
 
     private static final Set<String> ONLY_AT_A_PROMPT = Set.of("use");
-    private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "repl");
+    private static final Set<String> NOT_AT_A_PROMPT = Set.of("quickstart", "serve", "repl", "lock");
 
     /** Commands that need the models of all other commands. */
     private static final Set<String> NEED_ALL = Set.of("help", "completion");

@@ -92,6 +92,16 @@ public final class AittaTable {
         return new ChangeFeed(scope.table(), target, token, scope.calls());
     }
 
+    /** Returns the distributed lock that is stored under this key. */
+    public Mutex mutex(String name) {
+        return new Mutex(this, name, Mutex.DEFAULT_LEASE, "");
+    }
+
+    /** Returns the leader election that is stored under this key. */
+    public Election election(String name) {
+        return new Election(scope, utf8(name), mutex(name));
+    }
+
     // ---- one key
 
     /** Reads the value of a key. The result is empty if there is none. */

@@ -26,12 +26,13 @@
  *         .join();
  * }</pre>
  *
- * <p>A write can depend on a condition. This is a lock that expires automatically, and that only its holder can release:
+ * <p>A write can depend on a condition. Locks and leader election are built on that: see {@link
+ * io.aitta.client.Mutex} and {@link io.aitta.client.Election}.
  *
  * <pre>{@code
- * SetOptions lock = SetOptions.DEFAULT.onlyIf(Condition.absent()).expiringAfter(Duration.ofSeconds(30));
- * if (table.set("lock", "worker-1", lock).await().applied()) {
- *     table.delete("lock", DeleteOptions.DEFAULT.onlyIf(Condition.hasValue("worker-1"))).await();
+ * SetOptions ifNew = SetOptions.DEFAULT.onlyIf(Condition.absent()).expiringAfter(Duration.ofDays(1));
+ * if (!table.set("invitation:ann", "sent", ifNew).await().applied()) {
+ *     System.out.println("already invited");
  * }
  * }</pre>
  *

@@ -27,8 +27,9 @@ import picocli.CommandLine.Model.CommandSpec;
 class AnythingTypedTest {
     private static final int LINES = Tier.seeds("aitta.cli.lines", 150, 1_500);
 
-    /** Commands that are not tested, because they start nodes or run until they are stopped. */
-    private static final Set<String> LEFT_OUT = Set.of("quickstart", "serve", "repl", "watch", "bench", "wait-healthy");
+    /** Commands that are not tested, because they start processes or run until they are stopped. */
+    private static final Set<String> LEFT_OUT =
+            Set.of("quickstart", "serve", "repl", "watch", "bench", "wait-healthy", "lock");
 
     /** Options that are not tested, because with them a command would do nothing useful or would not end. */
     private static final Set<String> OPTIONS_LEFT_OUT =

@@ -22,7 +22,7 @@ import picocli.CommandLine;
 /** Checks that the {@code --help} of every command has a description, correct examples and its JSON format. */
 class HelpTest {
     /** Commands without JSON output. */
-    private static final Set<String> WITHOUT_JSON = Set.of("quickstart", "serve", "repl", "completion", "help");
+    private static final Set<String> WITHOUT_JSON = Set.of("quickstart", "serve", "repl", "completion", "help", "lock");
     /**
      * Where a shell would end the command: a pipe, another command, a redirection, a comment in a column of its own.
      */

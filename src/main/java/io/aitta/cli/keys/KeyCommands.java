@@ -34,7 +34,8 @@ public final class KeyCommands {
             IncrCommand.class,
             ExpireCommand.class,
             PersistCommand.class,
-            TtlCommand.class);
+            TtlCommand.class,
+            LockCommand.class);
 
     public static final List<Class<?>> BATCHES_AND_RANGES = List.of(
             BatchCommands.MgetCommand.class,

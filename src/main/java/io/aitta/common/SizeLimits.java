@@ -57,6 +57,9 @@ public final class SizeLimits {
      */
     public static final int FIELDS_READ = 256 << 10;
 
+    /** The maximum size of the reply to a Redis read, or of one part of it. */
+    public static final int READ_REPLY = FRAME - (128 << 10);
+
     /** The approximate size at which a message between nodes is flushed. */
     public static final int MESSAGE = 1 << 20;
 

@@ -7,11 +7,13 @@ import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
 
 /**
  * A partition's keys as an operation sees them: with the writes of all earlier operations, and without expired keys. An
@@ -21,13 +23,11 @@ import java.util.Optional;
  * <p>Every method may throw {@link MeteredRows.LimitExceeded} or {@link RowReader.Failure}. Not thread-safe.
  */
 public final class KeySpace {
-    /**
-     * A hash with more fields is deleted with a range tombstone. Each of those slows down reads until it is compacted,
-     * so the fields of smaller hashes are deleted one by one.
-     */
-    private static final int SMALL_HASH_FIELDS = 128;
+    /** The event name of a change that causes no Redis keyspace notification. */
+    public static final String SILENT = "-";
 
-    private static final int SMALL_HASH_NAME_BYTES = 8 << 10;
+    /** The maximum size of the names that the deletion of a collection lists. See {@link Elements#FEW_ROWS}. */
+    private static final int LISTED_NAME_BYTES = 8 << 10;
 
     /** Null in a single-value view. */
     private final MeteredRows rows;
@@ -43,6 +43,9 @@ public final class KeySpace {
     private boolean hasWritten;
 
     private int changesAtBegin;
+
+    private long seed;
+    private SplittableRandom random;
 
     /** The key that was read last and its row, since operations look at a key several times; null after a write. */
     private ByteString cachedKey;
@@ -85,9 +88,33 @@ public final class KeySpace {
         return get(key).map(StoredValue::getVersion).orElse(0L);
     }
 
-    /** The fields of a key that holds a hash. */
-    public HashFields fields(ByteString key) {
-        return new HashFields(rows, key);
+    /** Like {@link #get(ByteString)}, for an operation on one type. */
+    public Optional<StoredValue> get(ByteString key, ValueType type) throws Rejected {
+        var current = get(key);
+        var actual = current.map(ValueTypes::of).orElse(type);
+        if (actual != type) {
+            throw new Rejected(
+                    ErrorReason.WRONG_TYPE,
+                    "the key holds a " + ValueTypes.name(actual) + ", and this needs a " + ValueTypes.name(type));
+        }
+        return current;
+    }
+
+    RowReader rows() {
+        return rows;
+    }
+
+    /** Pseudorandom numbers that follow from the time, the revision and the {@link #seed}, so simulations repeat. */
+    public RandomGenerator random() {
+        if (random == null) {
+            random = new SplittableRandom(Long.reverse(timestampMillis) ^ revision ^ seed);
+        }
+        return random;
+    }
+
+    /** Makes the random numbers of a read differ from those of other reads in the same millisecond. */
+    void seed(long requestSeed) {
+        seed = requestSeed;
     }
 
     private Optional<StoredValue> row(ByteString key) {
@@ -133,29 +160,32 @@ public final class KeySpace {
 
     /** Replaces whatever the key holds. */
     public void put(ByteString key, ByteString value, long expiresAtMillis) {
-        var change = change(Change.Kind.SET, key).setValue(value).setExpiresAtMillis(expiresAtMillis);
+        put(key, value, expiresAtMillis, "");
+    }
+
+    /** @param event the name of the Redis keyspace event, if it is not {@code set} */
+    public void put(ByteString key, ByteString value, long expiresAtMillis, String event) {
+        var change =
+                change(Change.Kind.SET, key).setEvent(event).setValue(value).setExpiresAtMillis(expiresAtMillis);
         if (mayHoldHashes || expiresAtMillis != 0) {
             row(key).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
         }
         add(change);
     }
 
-    /**
-     * Changes fields of a hash. The key must hold a hash or be missing.
-     *
-     * @param changed the fields with their new values; a field without a value is deleted
-     * @param fieldCount the number of fields that the hash has afterwards, at least 1
-     */
-    public void putFields(ByteString key, Collection<HashField> changed, long fieldCount, long expiresAtMillis) {
-        // Otherwise the hash would inherit the fields of the expired one, here and for watchers.
-        row(key).filter(this::isExpired).ifPresent(expired -> delete(key, expired, Change.Kind.EXPIRED));
-        var change = change(Change.Kind.FIELDS_CHANGED, key)
-                .addAllFields(changed)
-                .setFieldCount(fieldCount)
-                .setExpiresAtMillis(expiresAtMillis);
-        row(key).ifPresent(old -> replaceExpiry(old, change));
+    /** Completes and logs a change of {@link Elements}. */
+    void putCollection(Change.Builder change) {
+        row(change.getKey()).ifPresent(old -> replaceExpiry(old, change));
         mayHoldHashes = true;
-        add(change);
+        add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));
+    }
+
+    /** @param names those of all stored rows; null if they are not known */
+    void deleteCollection(Change.Builder change, List<ByteString> names) {
+        get(change.getKey()).ifPresent(old -> {
+            change.setKind(Change.Kind.DELETE).setVersion(version()).setStaleExpiryMillis(old.getExpiresAtMillis());
+            add(names == null ? dropFields(old, change) : dropFields(names, change));
+        });
     }
 
     /**
@@ -170,6 +200,7 @@ public final class KeySpace {
         }
         var change = change(Change.Kind.EXPIRY_CHANGED, key)
                 .setValue(old.getValue())
+                .setType(old.getType())
                 .setFieldCount(old.getFields())
                 .setExpiresAtMillis(expiresAtMillis);
         add(replaceExpiry(old, change));
@@ -181,12 +212,21 @@ public final class KeySpace {
      * replica whose clock is behind would still read it.
      */
     public void delete(ByteString key) {
-        hasWritten = true;
-        row(key).ifPresent(old -> delete(key, old, isExpired(old) ? Change.Kind.EXPIRED : Change.Kind.DELETE));
+        delete(key, "");
     }
 
-    private void delete(ByteString key, StoredValue old, Change.Kind kind) {
-        add(dropFields(old, change(kind, key).setStaleExpiryMillis(old.getExpiresAtMillis())));
+    /** @param event the name of the Redis keyspace event, if it is not {@code del} */
+    public void delete(ByteString key, String event) {
+        hasWritten = true;
+        row(key).ifPresent(old -> delete(
+                old,
+                isExpired(old)
+                        ? change(Change.Kind.EXPIRED, key)
+                        : change(Change.Kind.DELETE, key).setEvent(event)));
+    }
+
+    private void delete(StoredValue old, Change.Builder change) {
+        add(dropFields(old, change.setStaleExpiryMillis(old.getExpiresAtMillis())));
     }
 
     /** Deletes all keys of a span that is not empty. Their entries stay in the expiry index until they are due. */
@@ -215,7 +255,7 @@ public final class KeySpace {
     boolean deleteDue(ExpiryEntry entry) {
         var expired = row(entry.key()).filter(value -> value.getExpiresAtMillis() == entry.expiresAtMillis());
         if (expired.isPresent()) {
-            delete(entry.key(), expired.get(), Change.Kind.EXPIRED);
+            delete(expired.get(), change(Change.Kind.EXPIRED, entry.key()));
         } else {
             log(Change.newBuilder().setKey(entry.key()).setStaleExpiryMillis(entry.expiresAtMillis()));
         }
@@ -241,15 +281,12 @@ public final class KeySpace {
     }
 
     private Change.Builder dropFields(StoredValue old, Change.Builder change) {
-        if (old.getFields() == 0) {
-            return change;
-        }
-        var names = new ArrayList<ByteString>();
-        if (old.getFields() <= SMALL_HASH_FIELDS && rows.hasHeadroom()) {
-            fields(change.getKey()).visit(null, field -> names.add(field.getName()) && rows.hasHeadroom());
-        }
-        boolean isListed = names.size() == old.getFields()
-                && names.stream().mapToInt(ByteString::size).sum() <= SMALL_HASH_NAME_BYTES;
+        return old.getFields() == 0 ? change : dropFields(Elements.fewNames(this, change.getKey(), old), change);
+    }
+
+    private static Change.Builder dropFields(List<ByteString> names, Change.Builder change) {
+        boolean isListed =
+                names != null && names.stream().mapToInt(ByteString::size).sum() <= LISTED_NAME_BYTES;
         return isListed ? change.addAllDroppedFields(names) : change.setDropsAllFields(true);
     }
 

@@ -76,9 +76,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     void countLogged(int bytes) {
         logBytes += bytes;
-        if (logBytes - logBytesAtSavepoint > SizeLimits.OPERATION_CHANGES) {
-            throw new LimitExceeded("change", SizeLimits.OPERATION_CHANGES);
-        }
+        requireWritable(0, logBytes - logBytesAtSavepoint);
     }
 
     private void countRead(byte[] key, byte[] rowOrNull) {
@@ -90,8 +88,16 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     private void countWritten(int bytes) {
         rowBytes += bytes;
-        if (rowBytes - rowBytesAtSavepoint > SizeLimits.OPERATION_ROWS) {
+        requireWritable(rowBytes - rowBytesAtSavepoint, 0);
+    }
+
+    /** Aborts an operation that has buffered more rows than it could write, before they take more memory. */
+    static void requireWritable(long rowBytes, long logBytes) {
+        if (rowBytes > SizeLimits.OPERATION_ROWS) {
             throw new LimitExceeded("write rows, each with its key, of", SizeLimits.OPERATION_ROWS);
+        }
+        if (logBytes > SizeLimits.OPERATION_CHANGES) {
+            throw new LimitExceeded("change", SizeLimits.OPERATION_CHANGES);
         }
     }
 
@@ -103,8 +109,8 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     @Override
-    public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
-        return view.visit(from, to, (key, row) -> {
+    public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+        return view.visit(from, to, reverse, (key, row) -> {
             countRead(key, row);
             return visitor.test(key, row);
         });

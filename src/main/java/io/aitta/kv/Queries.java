@@ -52,6 +52,7 @@ public final class Queries {
         if (!DataCommands.isComplete(request)) {
             return Replies.error(ErrorReason.MALFORMED_OPERATION, "the replica does not know the command");
         }
+        keys.seed(request.getSeed());
         try {
             return DataCommands.run(request, keys);
         } catch (Rejected rejected) {

@@ -26,6 +26,12 @@ public final class Rejected extends Exception {
                 "the results of the transaction have more than " + SizeLimits.OUTCOME + " bytes; get less");
     }
 
+    public static Rejected replyTooLarge(int limit) {
+        return new Rejected(
+                ErrorReason.RESPONSE_TOO_LARGE,
+                "the reply would have more than " + limit + " bytes; ask for fewer elements");
+    }
+
     public ErrorReason reason() {
         return reason;
     }

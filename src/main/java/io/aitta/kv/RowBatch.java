@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import com.google.common.collect.Lists;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -100,9 +101,16 @@ public final class RowBatch implements RowLayout.Writer {
             }
 
             @Override
-            public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
-                var merge = new Merge(rows.subMap(from, to).entrySet().iterator(), visitor);
-                return visitUndeleted(base, from, to, merge::visitWith) || !merge.visitBefore(to);
+            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
+                var written = rows.subMap(from, true, to, false);
+                var merge = new Merge(reverse ? written.descendingMap() : written, visitor);
+                var ranges = undeleted(from, to);
+                for (var range : reverse ? Lists.reverse(ranges) : ranges) {
+                    if (base.visit(range.getKey(), range.getValue(), reverse, merge::visitWith)) {
+                        return true;
+                    }
+                }
+                return !merge.visitBefore(null);
             }
 
             @Override
@@ -112,17 +120,19 @@ public final class RowBatch implements RowLayout.Writer {
         };
     }
 
-    /** Seeks past deleted ranges, so that their size does not matter. */
-    private boolean visitUndeleted(RowReader base, byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+    /** The parts of a range that are outside the deleted ranges, so that the size of those does not matter. */
+    private List<Map.Entry<byte[], byte[]>> undeleted(byte[] from, byte[] to) {
+        var ranges = new ArrayList<Map.Entry<byte[], byte[]>>(1);
         var before = deletedRanges.floorEntry(from);
         byte[] next = before == null ? from : later(from, before.getValue());
         for (var range : deletedRanges.subMap(from, false, to, false).entrySet()) {
-            if (base.visit(next, range.getKey(), visitor)) {
-                return true;
-            }
+            ranges.add(Map.entry(next, range.getKey()));
             next = range.getValue();
         }
-        return ORDER.compare(next, to) < 0 && base.visit(next, to, visitor);
+        if (ORDER.compare(next, to) < 0) {
+            ranges.add(Map.entry(next, to));
+        }
+        return ranges;
     }
 
     private static byte[] later(byte[] one, byte[] other) {
@@ -132,13 +142,15 @@ public final class RowBatch implements RowLayout.Writer {
     /** Merges written rows into the stream of stored rows. Its methods return whether to continue. */
     private static final class Merge {
         private final Iterator<Map.Entry<byte[], byte[]>> written;
+        private final Comparator<? super byte[]> order;
         private final BiPredicate<byte[], byte[]> visitor;
 
         /** The next written row; null if there is none. */
         private Map.Entry<byte[], byte[]> next;
 
-        Merge(Iterator<Map.Entry<byte[], byte[]>> written, BiPredicate<byte[], byte[]> visitor) {
-            this.written = written;
+        Merge(NavigableMap<byte[], byte[]> rows, BiPredicate<byte[], byte[]> visitor) {
+            written = rows.entrySet().iterator();
+            order = rows.comparator();
             this.visitor = visitor;
             next = written.hasNext() ? written.next() : null;
         }
@@ -151,8 +163,9 @@ public final class RowBatch implements RowLayout.Writer {
             return isOverwritten ? visitNext() : visitor.test(storedKey, storedRow);
         }
 
+        /** @param key null to visit all remaining rows */
         boolean visitBefore(byte[] key) {
-            while (next != null && ORDER.compare(next.getKey(), key) < 0) {
+            while (next != null && (key == null || order.compare(next.getKey(), key) < 0)) {
                 if (!visitNext()) {
                     return false;
                 }

@@ -95,6 +95,9 @@ public final class RowLayout {
 
     private static void writeValue(Change change, Writer rows) {
         var key = change.getKey();
+        for (var range : change.getDeletedRangesList()) {
+            rows.deleteRange(field(key, range.getFrom()), field(key, range.getTo()));
+        }
         for (HashField field : change.getFieldsList()) {
             if (field.hasValue()) {
                 var stored = StoredField.newBuilder().setValue(field.getValue());
@@ -110,6 +113,7 @@ public final class RowLayout {
                 .setValue(change.getValue())
                 .setVersion(change.getVersion())
                 .setExpiresAtMillis(change.getExpiresAtMillis())
+                .setType(change.getType())
                 .setFields(change.getFieldCount());
         rows.put(value(key), stored.build().toByteArray());
     }

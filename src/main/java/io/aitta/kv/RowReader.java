@@ -17,10 +17,15 @@ public interface RowReader {
     /**
      * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive), in key order.
      *
+     * @param reverse whether to begin with the last of them
      * @param visitor gets the key and the row, and returns whether to continue
      * @return whether the visitor stopped the iteration
      */
-    boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor);
+    boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor);
+
+    default boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+        return visit(from, to, false, visitor);
+    }
 
     /** Reports a corrupt row, and returns the exception to throw. */
     Failure corrupt(String evidence);

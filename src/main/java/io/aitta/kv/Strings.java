@@ -3,23 +3,20 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ValueType;
 import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
  * The string type, for gRPC and Redis alike. Methods throw {@link Rejected} before they write, for example if the key
- * holds a hash. A time to live applies only to a new key; an existing one keeps its expiry time.
+ * holds a collection. A time to live applies only to a new key; an existing one keeps its expiry time.
  */
 public final class Strings {
     private Strings() {}
 
     /** The value of a key; empty if the key is missing. */
     public static Optional<ByteString> get(KeySpace keys, ByteString key) throws Rejected {
-        var current = keys.get(key);
-        if (current.isPresent() && current.get().getFields() > 0) {
-            throw new Rejected(ErrorReason.WRONG_TYPE, "the key holds a hash, and this needs a value");
-        }
-        return current.map(StoredValue::getValue);
+        return keys.get(key, ValueType.VALUE_TYPE_STRING).map(StoredValue::getValue);
     }
 
     /**
@@ -44,14 +41,14 @@ public final class Strings {
                 ? old.substring(0, (int) begin)
                 : old.concat(ByteString.copyFrom(new byte[(int) begin - old.size()]));
         var value = before.concat(bytes).concat(end < old.size() ? old.substring((int) end) : ByteString.EMPTY);
-        keys.put(key, value, keys.keptExpiry(key, timeToLiveMillis));
+        keys.put(key, value, keys.keptExpiry(key, timeToLiveMillis), offset.isEmpty() ? "append" : "setrange");
         return value.size();
     }
 
     /** Adds to an integer, and returns the sum. A missing key counts as 0. */
     public static long increment(KeySpace keys, ByteString key, long amount, long timeToLiveMillis) throws Rejected {
         long sum = Decimal.add(get(keys, key), amount);
-        keys.put(key, ByteString.copyFromUtf8(Long.toString(sum)), keys.keptExpiry(key, timeToLiveMillis));
+        keys.put(key, ByteString.copyFromUtf8(Long.toString(sum)), keys.keptExpiry(key, timeToLiveMillis), "incrby");
         return sum;
     }
 }

@@ -1,24 +1,29 @@
 package io.aitta.kv;
 
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ValueType;
 import java.util.OptionalLong;
 
 /**
- * The value of a key, or the fact that the key holds a hash. The fields of a hash are read separately.
+ * The value of a key, or the header of its collection, whose rows are read separately.
  *
- * @param bytes 0 to the table's limit, empty for a hash; must not be modified
+ * @param bytes 0 to the table's limit, or a collection's metadata; must not be modified
  * @param version the revision of the partition in which the key was last written, above 0
  * @param expiresAtMillis wall-clock time from which the key counts as missing; 0 means never
- * @param fields number of fields of the hash; 0 if the key holds no hash
+ * @param fields number of rows of the collection; 0 for a string
  */
-public record Value(byte[] bytes, long version, long expiresAtMillis, long fields) {
+public record Value(byte[] bytes, long version, long expiresAtMillis, long fields, ValueType type) {
     public Value(byte[] bytes, long version, long expiresAtMillis) {
-        this(bytes, version, expiresAtMillis, 0);
+        this(bytes, version, expiresAtMillis, 0, ValueType.VALUE_TYPE_STRING);
     }
 
     public static Value of(StoredValue stored) {
         return new Value(
-                stored.getValue().toByteArray(), stored.getVersion(), stored.getExpiresAtMillis(), stored.getFields());
+                stored.getValue().toByteArray(),
+                stored.getVersion(),
+                stored.getExpiresAtMillis(),
+                stored.getFields(),
+                ValueTypes.of(stored));
     }
 
     /**
@@ -35,7 +40,7 @@ public record Value(byte[] bytes, long version, long expiresAtMillis, long field
         return OptionalLong.of(Math.max(1, expiresAtMillis - nowMillis));
     }
 
-    public boolean isHash() {
+    public boolean isCollection() {
         return fields > 0;
     }
 

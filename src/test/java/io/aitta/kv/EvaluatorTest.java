@@ -278,7 +278,7 @@ class EvaluatorTest {
             }
 
             @Override
-            public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
                 return false;
             }
 

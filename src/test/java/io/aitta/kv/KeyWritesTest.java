@@ -115,6 +115,7 @@ class KeyWritesTest {
         assertThat(state.changes)
                 .containsExactly(change(Change.Kind.SET, 2)
                         .setValue(bytes("abcd"))
+                        .setEvent("append")
                         .setExpiresAtMillis(1050)
                         .build());
         apply(1050, append("new", 20));

@@ -125,9 +125,10 @@ public final class MemoryState implements RowReader {
     }
 
     @Override
-    public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+    public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         reads++;
-        for (var row : rows.subMap(from, to).entrySet()) {
+        var range = rows.subMap(from, true, to, false);
+        for (var row : (reverse ? range.descendingMap() : range).entrySet()) {
             readBytes += row.getValue().length;
             if (!visitor.test(row.getKey(), row.getValue())) {
                 return true;

@@ -17,6 +17,7 @@ import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResult;
+import io.aitta.proto.v1.ValueType;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -399,6 +400,7 @@ final class ReferenceModel {
         var cell = StoredValue.newBuilder()
                 .setVersion(version)
                 .setExpiresAtMillis(expires)
+                .setType(ValueType.VALUE_TYPE_HASH)
                 .setFields(hash.size());
         if (current(key).isEmpty()) {
             unindex(key);

@@ -64,14 +64,18 @@ class RowBatchTest {
         int to = key + random.nextInt(KEYS);
         int limit = 1 + random.nextInt(KEYS);
         var seen = new ArrayList<List<Integer>>();
+        boolean reverse = random.nextBoolean();
         boolean stopped = view.visit(
                 bytes(key),
                 bytes(to),
+                reverse,
                 (rowKey, row) -> seen.add(List.of((int) rowKey[0], (int) row[0])) && seen.size() < limit);
-        var expected = model.subMap(key, to).entrySet().stream()
-                .limit(limit)
-                .map(row -> List.of(row.getKey(), row.getValue()))
-                .toList();
+        var range = model.subMap(key, true, to, false);
+        var expected = (reverse ? range.descendingMap() : range)
+                .entrySet().stream()
+                        .limit(limit)
+                        .map(row -> List.of(row.getKey(), row.getValue()))
+                        .toList();
         assertThat(seen).as("seed %d", seed).isEqualTo(expected);
         assertThat(stopped).as("seed %d", seed).isEqualTo(expected.size() == limit);
     }

@@ -27,6 +27,7 @@ import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
+import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -203,7 +204,12 @@ class SemanticsPropertyTest {
                                     field.getName(),
                                     field.hasValue() ? Optional.of(field.getValue()) : Optional.empty()));
                     fields.put(key, hash);
-                    values.put(key, cell(change).setFields(hash.size()).build());
+                    values.put(
+                            key,
+                            cell(change)
+                                    .setType(ValueType.VALUE_TYPE_HASH)
+                                    .setFields(hash.size())
+                                    .build());
                 }
                 default -> throw new AssertionError(change);
             }

@@ -260,7 +260,7 @@ public record BatchService(
         }
 
         private KeyRead found(Value value) {
-            if (value.isHash()) {
+            if (value.isCollection()) {
                 return KeyRead.newBuilder()
                         .setError(ApiException.wrongType().toKeyError())
                         .build();

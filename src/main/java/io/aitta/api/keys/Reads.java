@@ -79,7 +79,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
     private GetResponse getResponse(ResponseHeader header, Optional<Value> found) {
         var response = GetResponse.newBuilder().setHeader(header);
         found.ifPresent(value -> {
-            if (value.isHash()) {
+            if (value.isCollection()) {
                 throw ApiException.wrongType();
             }
             response.setFound(true)

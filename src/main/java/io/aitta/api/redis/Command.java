@@ -49,6 +49,6 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
 
     /** Positions of the keys in a request with the right number of arguments. */
     List<Integer> keysOf(Request request) {
-        return keys.positions(request.size());
+        return keys.positions(request);
     }
 }

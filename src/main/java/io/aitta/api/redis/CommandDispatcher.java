@@ -138,7 +138,9 @@ final class CommandDispatcher {
             throw rejected;
         }
         var plan = command.handler().plan(request);
-        int key = command.keys().first();
+        int key = command.keys().isMovable()
+                ? command.keysOf(request).stream().findFirst().orElse(0)
+                : command.keys().first();
         if (key > 0 && plan instanceof Plan.Keyed keyed) {
             if (keyed.steps().size() == 1) {
                 context.setKey(keyed.steps().get(0).partition, request.raw(key));
@@ -166,7 +168,7 @@ final class CommandDispatcher {
         if (primary.isEmpty() || primary.equals(services.node().self().value())) {
             return;
         }
-        int slot = KeyHash.slotOf(request.raw(request.command.keys().first()));
+        int slot = KeyHash.slotOf(request.raw(request.command.keysOf(request).get(0)));
         services.node().topology().current().getNodesList().stream()
                 .filter(node -> node.getId().equals(primary))
                 .flatMap(node -> ClusterView.member(node).stream())

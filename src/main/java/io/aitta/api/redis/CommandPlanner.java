@@ -14,6 +14,7 @@ import io.aitta.proto.record.v1.TableSettings;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -90,7 +91,7 @@ final class CommandPlanner {
         if (cursor != null) {
             part.setCursor(cursor);
         }
-        return step(partitionOf(command.keys().first()), part.build());
+        return step(partitionOf(command.keyPositions(whole).get(0)), part.build());
     }
 
     List<Step> steps() {
@@ -100,7 +101,7 @@ final class CommandPlanner {
                     .mapToObj(partition -> step(routes.id(partition), whole))
                     .toList();
         }
-        var positions = command.keys().positions(whole.getArgumentsCount());
+        var positions = command.keyPositions(whole);
         return switch (command.split()) {
             case NEVER -> List.of(together(positions));
             case BY_KEY -> byKey(positions);
@@ -109,8 +110,8 @@ final class CommandPlanner {
     }
 
     private Step together(List<Integer> positions) {
-        var partition = partitionOf(positions.get(0));
-        for (int position : positions.subList(1, positions.size())) {
+        var partition = positions.isEmpty() ? request.table().id(0) : partitionOf(positions.get(0));
+        for (int position : positions) {
             if (!partitionOf(position).equals(partition)) {
                 throw Request.crossSlot();
             }
@@ -155,7 +156,12 @@ final class CommandPlanner {
     }
 
     private Step step(PartitionId partition, RedisCommand part) {
-        var sent = RedisRequest.newBuilder().addCommands(part).setTable(table).build();
+        int seed = command.access() == Access.READ ? ThreadLocalRandom.current().nextInt() : 0;
+        var sent = RedisRequest.newBuilder()
+                .setSeed(seed)
+                .addCommands(part)
+                .setTable(table)
+                .build();
         if (!command.isRead()) {
             return new Step(partition, sent, null);
         }

@@ -5,6 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.redis.Glob;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;

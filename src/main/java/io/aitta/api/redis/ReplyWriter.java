@@ -65,12 +65,42 @@ final class ReplyWriter {
             case BULK -> bulk(value.getText());
             case ARRAY -> array(value.getElementsCount());
             case MAP -> map(value.getElementsCount() / 2);
+            case SET -> count(protocol < 3 ? '*' : '~', value.getElementsCount());
+            case PAIRS -> pairs(value.getElementsCount() / 2);
+            case NESTED_MAP -> count(protocol < 3 ? '*' : '%', value.getElementsCount() / 2);
+            case DOUBLE -> number(',', value.getText());
+            case BIG_NUMBER -> number('(', value.getText());
+            case BOOLEAN -> bool(value.getInteger() != 0);
+            case VERBATIM ->
+                text(protocol < 3 ? '$' : '=', value.getText().substring(protocol < 3 ? "txt:".length() : 0));
             case UNRECOGNIZED -> {
                 error("ERR the reply is from a node of a newer release");
                 return;
             }
         }
-        value.getElementsList().forEach(this::value);
+        boolean nestsPairs = value.getKind() == (protocol < 3 ? RedisReply.Kind.NESTED_MAP : RedisReply.Kind.PAIRS);
+        for (int i = 0; i < value.getElementsCount(); i++) {
+            if (nestsPairs && i % 2 == 0) {
+                array(2);
+            }
+            value(value.getElements(i));
+        }
+    }
+
+    private void number(char kind, ByteString digits) {
+        if (protocol < 3) {
+            bulk(digits);
+        } else {
+            line(kind, digits.toStringUtf8());
+        }
+    }
+
+    private void bool(boolean isTrue) {
+        if (protocol < 3) {
+            integer(isTrue ? 1 : 0);
+        } else {
+            line('#', isTrue ? "t" : "f");
+        }
     }
 
     /** A status, such as OK. */

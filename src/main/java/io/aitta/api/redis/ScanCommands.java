@@ -3,6 +3,8 @@ package io.aitta.api.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.ValueTypes;
+import io.aitta.kv.redis.Glob;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -61,7 +63,8 @@ final class ScanCommands {
     private static boolean isWanted(Row row, ScanOptions options) {
         return options.matches(row.key())
                 && options.type()
-                        .map(type -> type.equals(row.value().isHash() ? "HASH" : "STRING"))
+                        .map(type -> type.equalsIgnoreCase(
+                                ValueTypes.name(row.value().type())))
                         .orElse(true);
     }
 

@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import java.util.List;

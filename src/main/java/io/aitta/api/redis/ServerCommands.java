@@ -1,6 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.v1.Role;
 import java.nio.charset.StandardCharsets;

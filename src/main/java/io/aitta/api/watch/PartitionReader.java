@@ -253,7 +253,7 @@ final class PartitionReader {
 
     private static Event event(Row row) {
         var event = Event.newBuilder()
-                .setKind(row.value().isHash() ? Event.Kind.KIND_EXPIRY_CHANGED : Event.Kind.KIND_SET)
+                .setKind(row.value().isCollection() ? Event.Kind.KIND_EXPIRY_CHANGED : Event.Kind.KIND_SET)
                 .setKey(row.key())
                 .setValue(UnsafeByteOperations.unsafeWrap(row.value().bytes()))
                 .setVersion(row.value().version());

@@ -7,6 +7,8 @@ import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.TableSettings;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * A Redis data command: its implementation, and the metadata needed to route it. {@link DataCommands} lists them all.
@@ -60,7 +62,17 @@ public final class DataCommand {
     private final Split split;
     private final Definition definition;
 
-    DataCommand(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
+    /** Null if the command never blocks. */
+    private final Function<Arguments, Optional<Blocking>> blocking;
+
+    DataCommand(
+            String name,
+            int arity,
+            Access access,
+            Keys keys,
+            Split split,
+            Definition definition,
+            Function<Arguments, Optional<Blocking>> blocking) {
         this.name = name;
         this.nameBytes = ByteString.copyFromUtf8(name);
         this.arity = arity;
@@ -68,6 +80,7 @@ public final class DataCommand {
         this.keys = keys;
         this.split = split;
         this.definition = definition;
+        this.blocking = blocking;
     }
 
     /** In lower case. */
@@ -96,6 +109,20 @@ public final class DataCommand {
         return split;
     }
 
+    public boolean mayBlock() {
+        return blocking != null;
+    }
+
+    /** What a call with {@link #check valid} arguments waits for if it finds nothing; empty if it does not wait. */
+    public Optional<Blocking> blocking(Arguments call) {
+        return mayBlock() ? blocking.apply(call) : Optional.empty();
+    }
+
+    /** The positions of the keys among the arguments of a call. */
+    public List<Integer> keyPositions(RedisCommand command) {
+        return keys.positions(new Arguments(name, command.getArgumentsList()));
+    }
+
     /** Builds an invocation of this command. The arguments exclude the command name. */
     public RedisCommand with(List<ByteString> arguments) {
         return RedisCommand.newBuilder()
@@ -106,16 +133,17 @@ public final class DataCommand {
 
     /** @throws RedisException if the arguments are invalid, whatever the keys hold */
     public void check(RedisCommand command, TableSettings table, long nowMillis) {
-        prepare(command, table, nowMillis);
+        prepare(command, table, nowMillis, false);
     }
 
-    Action prepare(RedisCommand command, TableSettings table, long nowMillis) {
-        var call = new Invocation(name, command, table, nowMillis);
+    Action prepare(RedisCommand command, TableSettings table, long nowMillis, boolean isWhole) {
+        var call = new Invocation(name, command, table, nowMillis, isWhole);
         if (arity >= 0 ? call.size() != arity : call.size() < -arity) {
             throw call.wrongArity();
         }
         var action = definition.prepare(call);
-        keys.positions(call.size()).forEach(call::checkKey);
+        blocking(call);
+        keys.positions(call).forEach(call::checkKey);
         return action;
     }
 }

@@ -1,17 +1,12 @@
 package io.aitta.kv.redis;
 
 import static io.aitta.kv.redis.DataCommand.Access.GROW;
-import static io.aitta.kv.redis.DataCommand.Access.READ;
-import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
-import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
-import io.aitta.kv.redis.DataCommand.Access;
-import io.aitta.kv.redis.DataCommand.Definition;
-import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
@@ -20,88 +15,22 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
-/** Lists the Redis commands on keys, and runs them. A new command needs its function and one line here. Thread-safe. */
+/** Lists the Redis commands on keys, and runs them. Thread-safe. */
 public final class DataCommands {
     private static final Map<ByteString, DataCommand> COMMANDS = new HashMap<>();
 
     static {
-        // Strings.
-        add("append", 3, GROW, Keys.ONE, StringCommands::append);
-        add("decr", 2, GROW, Keys.ONE, call -> StringCommands.increment(call, -1));
-        add("decrby", 3, GROW, Keys.ONE, StringCommands::decrementBy);
-        add("delifeq", 3, SHRINK, Keys.ONE, StringCommands::deleteIfEqual);
-        add("get", 2, READ_VALUE, Keys.ONE, StringCommands::get);
-        add("getdel", 2, SHRINK, Keys.ONE, StringCommands::getAndDelete);
-        add("getex", -2, SHRINK, Keys.ONE, StringCommands::getAndExpire);
-        add("getrange", 4, READ_VALUE, Keys.ONE, StringCommands::getRange);
-        add("getset", 3, GROW, Keys.ONE, StringCommands::getAndSet);
-        add("incr", 2, GROW, Keys.ONE, call -> StringCommands.increment(call, 1));
-        add("incrby", 3, GROW, Keys.ONE, call -> StringCommands.increment(call, call.integer(2)));
-        add("incrbyfloat", 3, GROW, Keys.ONE, StringCommands::incrementByDecimal);
-        add("mget", -2, READ_VALUE, Keys.ALL, Split.BY_KEY, StringCommands::getMany);
-        add("mset", -3, GROW, Keys.PAIRS, Split.BY_PARTITION, StringCommands::setMany);
-        add("msetnx", -3, GROW, Keys.PAIRS, StringCommands::setManyIfMissing);
-        add("psetex", 4, GROW, Keys.ONE, call -> StringCommands.setWithTime(call, 1));
-        add("set", -3, GROW, Keys.ONE, StringCommands::set);
-        add("setex", 4, GROW, Keys.ONE, call -> StringCommands.setWithTime(call, 1000));
-        add("setnx", 3, GROW, Keys.ONE, StringCommands::setManyIfMissing);
-        add("setrange", 4, GROW, Keys.ONE, StringCommands::setRange);
-        add("strlen", 2, READ, Keys.ONE, StringCommands::length);
-        add("substr", 4, READ_VALUE, Keys.ONE, StringCommands::getRange);
-
-        // Keys.
-        add("copy", -3, GROW, Keys.TWO, KeyCommands::copy);
-        add("del", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
-        add("exists", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);
-        add("expire", -3, SHRINK, Keys.ONE, call -> KeyCommands.expire(call, 1000, true));
-        add("expireat", -3, SHRINK, Keys.ONE, call -> KeyCommands.expire(call, 1000, false));
-        add("expiretime", 2, READ, Keys.ONE, call -> KeyCommands.expiry(call, 1000, false));
-        add("flushall", -1, SHRINK, Keys.TABLE, KeyCommands::flush);
-        add("flushdb", -1, SHRINK, Keys.TABLE, KeyCommands::flush);
-        add("memory", -2, READ, Keys.AFTER_SUBCOMMAND, KeyCommands::memory);
-        add("object", -2, READ, Keys.AFTER_SUBCOMMAND, KeyCommands::object);
-        add("persist", 2, SHRINK, Keys.ONE, KeyCommands::persist);
-        add("pexpire", -3, SHRINK, Keys.ONE, call -> KeyCommands.expire(call, 1, true));
-        add("pexpireat", -3, SHRINK, Keys.ONE, call -> KeyCommands.expire(call, 1, false));
-        add("pexpiretime", 2, READ, Keys.ONE, call -> KeyCommands.expiry(call, 1, false));
-        add("pttl", 2, READ, Keys.ONE, call -> KeyCommands.expiry(call, 1, true));
-        add("rename", 3, GROW, Keys.TWO, call -> KeyCommands.rename(call, false));
-        add("renamenx", 3, GROW, Keys.TWO, call -> KeyCommands.rename(call, true));
-        add("touch", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);
-        add("ttl", 2, READ, Keys.ONE, call -> KeyCommands.expiry(call, 1000, true));
-        add("type", 2, READ, Keys.ONE, KeyCommands::type);
-        add("unlink", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
-        add("watch", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::versions);
-
-        // Hashes.
-        add("hdel", -3, SHRINK, Keys.ONE, HashCommands::delete);
-        add("hexists", 3, READ, Keys.ONE, HashCommands::exists);
-        add("hget", 3, READ, Keys.ONE, HashCommands::get);
-        add("hgetall", 2, READ, Keys.ONE, call -> HashCommands.all(call, true, true));
-        add("hincrby", 4, GROW, Keys.ONE, HashCommands::increment);
-        add("hincrbyfloat", 4, GROW, Keys.ONE, HashCommands::incrementByDecimal);
-        add("hkeys", 2, READ, Keys.ONE, call -> HashCommands.all(call, true, false));
-        add("hlen", 2, READ, Keys.ONE, HashCommands::length);
-        add("hmget", -3, READ, Keys.ONE, HashCommands::getMany);
-        add("hmset", -4, GROW, Keys.ONE, call -> HashCommands.set(call, added -> Replies.OK));
-        add("hset", -4, GROW, Keys.ONE, call -> HashCommands.set(call, Replies::integer));
-        add("hsetnx", 4, GROW, Keys.ONE, HashCommands::setIfMissing);
-        add("hstrlen", 3, READ, Keys.ONE, HashCommands::valueLength);
-        add("hvals", 2, READ, Keys.ONE, call -> HashCommands.all(call, false, true));
+        var registry = new Registry(COMMANDS);
+        KeyCommands.register(registry);
+        StringCommands.register(registry);
+        HashCommands.register(registry);
     }
 
     private DataCommands() {}
-
-    private static void add(String name, int arity, Access access, Keys keys, Definition definition) {
-        add(name, arity, access, keys, Split.NEVER, definition);
-    }
-
-    private static void add(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
-        COMMANDS.put(ByteString.copyFromUtf8(name), new DataCommand(name, arity, access, keys, split, definition));
-    }
 
     public static Collection<DataCommand> all() {
         return Collections.unmodifiableCollection(COMMANDS.values());
@@ -113,8 +42,13 @@ public final class DataCommands {
     }
 
     /** Null if there is no such command. */
-    private static DataCommand find(RedisCommand command) {
+    public static DataCommand find(RedisCommand command) {
         return command.getArgumentsCount() == 0 ? null : COMMANDS.get(command.getArguments(0));
+    }
+
+    /** The keys that a command declares. It must exist. */
+    public static List<ByteString> keysOf(RedisCommand command) {
+        return Lists.transform(find(command).keyPositions(command), command::getArguments);
     }
 
     /** Whether all commands of a request exist, and there is exactly one unless it is a transaction. */
@@ -138,11 +72,16 @@ public final class DataCommands {
      * Runs a {@link #isComplete complete} request. The error of a command is its reply, and does not stop a
      * transaction.
      *
-     * @throws Rejected if the reply of a transaction is too large. The caller must undo its writes
+     * @throws Rejected if the reply is too large. The caller must undo its writes
      */
     public static RedisReply run(RedisRequest request, KeySpace keys) throws Rejected {
         if (!request.getTransaction()) {
-            return run(request.getCommands(0), request.getTable(), keys);
+            var reply = run(request.getCommands(0), request.getTable(), keys, false);
+            int limit = find(request.getCommands(0)).isRead() ? SizeLimits.READ_REPLY : SizeLimits.OUTCOME;
+            if (reply.getSerializedSize() > limit) {
+                throw Rejected.replyTooLarge(limit);
+            }
+            return reply;
         }
         for (var watched : request.getWatchedList()) {
             if (keys.versionOf(watched.getKey()) != watched.getVersion()) {
@@ -152,11 +91,11 @@ public final class DataCommands {
         var replies = Replies.array();
         long bytes = 0;
         for (var command : request.getCommandsList()) {
-            var reply = run(command, request.getTable(), keys);
+            var reply = runWhole(command, request.getTable(), keys);
             if (reply.getSerializedSize() > SizeLimits.OUTCOME && find(command).isRead()) {
                 reply = Replies.error(
                         ErrorReason.RESPONSE_TOO_LARGE,
-                        "the fields have more than " + SizeLimits.OUTCOME + " bytes; get fewer");
+                        Rejected.replyTooLarge(SizeLimits.OUTCOME).getMessage());
             }
             replies.addElements(reply);
             bytes += reply.getSerializedSize();
@@ -167,9 +106,16 @@ public final class DataCommands {
         return replies.build();
     }
 
-    private static RedisReply run(RedisCommand command, TableSettings table, KeySpace keys) {
+    /** Runs a command that exists, as part of a larger operation. Its reply, which may be an error, has one part. */
+    public static RedisReply runWhole(RedisCommand command, TableSettings table, KeySpace keys) {
+        return run(command, table, keys, true);
+    }
+
+    private static RedisReply run(RedisCommand command, TableSettings table, KeySpace keys, boolean isWhole) {
         try {
-            return find(command).prepare(command, table, keys.nowMillis()).run(keys);
+            return find(command)
+                    .prepare(command, table, keys.nowMillis(), isWhole)
+                    .run(keys);
         } catch (RedisException error) {
             return Replies.error(error);
         } catch (Rejected rejected) {

@@ -1,8 +1,12 @@
 package io.aitta.kv.redis;
 
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
+
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Decimal;
-import io.aitta.kv.HashFields;
+import io.aitta.kv.Elements;
 import io.aitta.kv.Hashes;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
@@ -10,12 +14,12 @@ import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
 import java.util.function.LongFunction;
-import java.util.function.Predicate;
 
 /** Commands on hashes. */
 final class HashCommands {
@@ -24,10 +28,31 @@ final class HashCommands {
 
     private HashCommands() {}
 
+    static void register(Registry registry) {
+        registry.add("hdel", -3, SHRINK, Keys.ONE, HashCommands::delete);
+        registry.add("hexists", 3, READ, Keys.ONE, HashCommands::exists);
+        registry.add("hget", 3, READ, Keys.ONE, HashCommands::get);
+        registry.add("hgetall", 2, READ, Keys.ONE, call -> all(call, true, true));
+        registry.add("hincrby", 4, GROW, Keys.ONE, HashCommands::increment);
+        registry.add("hincrbyfloat", 4, GROW, Keys.ONE, HashCommands::incrementByDecimal);
+        registry.add("hkeys", 2, READ, Keys.ONE, call -> all(call, true, false));
+        registry.add("hlen", 2, READ, Keys.ONE, HashCommands::length);
+        registry.add("hmget", -3, READ, Keys.ONE, HashCommands::getMany);
+        registry.add("hmset", -4, GROW, Keys.ONE, call -> set(call, added -> Replies.OK));
+        registry.add("hset", -4, GROW, Keys.ONE, call -> set(call, Replies::integer));
+        registry.add("hsetnx", 4, GROW, Keys.ONE, HashCommands::setIfMissing);
+        registry.add("hstrlen", 3, READ, Keys.ONE, HashCommands::valueLength);
+        registry.add("hvals", 2, READ, Keys.ONE, call -> all(call, false, true));
+    }
+
     // ---- reading ------------------------------------------------------------------------------------------------
 
+    private static Elements open(Invocation call, KeySpace keys) throws Rejected {
+        return call.open(keys, 1, ValueType.VALUE_TYPE_HASH);
+    }
+
     private static Optional<ByteString> field(Invocation call, KeySpace keys) throws Rejected {
-        return Hashes.get(keys, call.bytes(1), call.bytes(2));
+        return open(call, keys).get(call.bytes(2));
     }
 
     static Action get(Invocation call) {
@@ -44,13 +69,14 @@ final class HashCommands {
     }
 
     static Action length(Invocation call) {
-        return keys -> Replies.integer(Hashes.size(keys, call.bytes(1)));
+        return keys -> Replies.integer(open(call, keys).size());
     }
 
     /** Replies in parts if the values are large. The cursor is the position of the next name. */
     static Action getMany(Invocation call) {
         int first = call.cursor() == null ? 2 : Integer.parseInt(call.cursor().toStringUtf8());
         return keys -> {
+            var hash = open(call, keys);
             var values = Replies.array();
             long bytes = 0;
             for (int i = first; i < call.size(); i++) {
@@ -58,7 +84,7 @@ final class HashCommands {
                     return values.setNext(ByteString.copyFromUtf8(Integer.toString(i)))
                             .build();
                 }
-                var value = Replies.bulkOrNil(Hashes.get(keys, call.bytes(1), call.bytes(i)));
+                var value = Replies.bulkOrNil(hash.get(call.bytes(i)));
                 values.addElements(value);
                 bytes += ELEMENT_BYTES + call.bytes(i).size() + value.getText().size();
             }
@@ -70,38 +96,38 @@ final class HashCommands {
     static Action all(Invocation call, boolean withNames, boolean withValues) {
         return keys -> {
             var reply = withNames && withValues ? Replies.map() : Replies.array();
-            if (Hashes.size(keys, call.bytes(1)) > 0) {
-                visitPart(call, keys.fields(call.bytes(1)), reply, field -> {
-                    if (withNames) {
-                        reply.addElements(Replies.bulk(field.getName()));
-                    }
-                    if (withValues) {
-                        reply.addElements(Replies.bulk(field.getValue()));
-                    }
-                });
-            }
+            visitPart(call, open(call, keys), reply, (name, value) -> {
+                if (withNames) {
+                    reply.addElements(Replies.bulk(name));
+                }
+                if (withValues) {
+                    reply.addElements(Replies.bulk(value));
+                }
+            });
             return reply.build();
         };
     }
 
     /** Visits the fields for one part of a reply. If more follow, the reply's cursor is the name of the last one. */
-    static void visitPart(Invocation call, HashFields fields, RedisReply.Builder reply, Consumer<HashField> visitor) {
-        fields.visit(call.cursor(), new Predicate<>() {
+    static void visitPart(
+            Invocation call, Elements fields, RedisReply.Builder reply, BiConsumer<ByteString, ByteString> visitor) {
+        var from = call.cursor() == null ? ByteString.EMPTY : Elements.after(call.cursor());
+        fields.visit(from, null, false, new BiPredicate<>() {
             private ByteString lastName;
             private int count;
             private long bytes;
 
             @Override
-            public boolean test(HashField field) {
+            public boolean test(ByteString name, ByteString value) {
                 if (call.isPartFull(count, bytes)) {
                     reply.setNext(lastName);
                     return false;
                 }
-                visitor.accept(field);
-                lastName = field.getName();
+                visitor.accept(name, value);
+                lastName = name;
                 count++;
                 // The value was read, even if the reply leaves it out.
-                bytes += field.getSerializedSize();
+                bytes += ELEMENT_BYTES + name.size() + value.size();
                 return true;
             }
         });
@@ -127,7 +153,12 @@ final class HashCommands {
     }
 
     static Action delete(Invocation call) {
-        return keys -> Replies.integer(Hashes.delete(keys, call.bytes(1), call.from(2)));
+        return keys -> {
+            var hash = open(call, keys);
+            long deleted = call.from(2).stream().filter(hash::delete).count();
+            hash.save("hdel");
+            return Replies.integer(deleted);
+        };
     }
 
     static Action increment(Invocation call) {
@@ -155,7 +186,9 @@ final class HashCommands {
     }
 
     private static void put(Invocation call, KeySpace keys, ByteString name, ByteString value) throws Rejected {
-        Hashes.set(keys, call.bytes(1), List.of(field(name, value)), call.defaultTimeToLiveMillis());
+        var hash = open(call, keys);
+        hash.put(name, value);
+        hash.save(call.text(0));
     }
 
     private static HashField field(ByteString name, ByteString value) {

@@ -2,20 +2,30 @@ package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.Elements;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.ValueType;
 
 /** A command's arguments, with the settings of its table and the time. Methods throw {@link RedisException}. */
 final class Invocation extends Arguments {
+    /** The maximum size of a reply that cannot come in parts. */
+    private static final int MAX_WHOLE_BYTES = 4 << 20;
+
     private final RedisCommand command;
     private final TableSettings table;
     private final long nowMillis;
+    private final boolean isWhole;
 
-    Invocation(String name, RedisCommand command, TableSettings table, long nowMillis) {
+    /** @param isWhole whether the reply must not come in parts, as in a transaction or script */
+    Invocation(String name, RedisCommand command, TableSettings table, long nowMillis, boolean isWhole) {
         super(name, command.getArgumentsList());
         this.command = command;
         this.table = table;
         this.nowMillis = nowMillis;
+        this.isWhole = isWhole;
     }
 
     TableSettings table() {
@@ -27,6 +37,11 @@ final class Invocation extends Arguments {
         return table.getDefaultTimeToLiveMillis();
     }
 
+    /** Opens the collection whose key is at a position. */
+    Elements open(KeySpace keys, int position, ValueType type) throws Rejected {
+        return Elements.open(keys, bytes(position), type, defaultTimeToLiveMillis());
+    }
+
     /** The {@code next} of the previous part of the reply; null for the first part. */
     ByteString cursor() {
         return command.hasCursor() ? command.getCursor() : null;
@@ -34,6 +49,12 @@ final class Invocation extends Arguments {
 
     /** Whether a part of a reply is full, given its number of items and the bytes read for them. */
     boolean isPartFull(int items, long bytes) {
+        if (isWhole && command.getMaxItems() == 0) {
+            if (bytes > MAX_WHOLE_BYTES) {
+                throw RedisException.tooLarge("reply in a transaction or script", MAX_WHOLE_BYTES);
+            }
+            return false;
+        }
         return bytes >= SizeLimits.FIELDS_READ || command.getMaxItems() > 0 && items >= command.getMaxItems();
     }
 

@@ -1,13 +1,18 @@
 package io.aitta.kv.redis;
 
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
+
 import com.google.protobuf.ByteString;
-import io.aitta.common.SizeLimits;
+import io.aitta.kv.Elements;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.ValueTypes;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.proto.v1.HashField;
-import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
@@ -17,6 +22,31 @@ final class KeyCommands {
     private static final int LONGEST_EMBEDDED = 44;
 
     private KeyCommands() {}
+
+    static void register(Registry registry) {
+        registry.add("copy", -3, GROW, Keys.TWO, KeyCommands::copy);
+        registry.add("del", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
+        registry.add("exists", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);
+        registry.add("expire", -3, SHRINK, Keys.ONE, call -> expire(call, 1000, true));
+        registry.add("expireat", -3, SHRINK, Keys.ONE, call -> expire(call, 1000, false));
+        registry.add("expiretime", 2, READ, Keys.ONE, call -> expiry(call, 1000, false));
+        registry.add("flushall", -1, SHRINK, Keys.TABLE, KeyCommands::flush);
+        registry.add("flushdb", -1, SHRINK, Keys.TABLE, KeyCommands::flush);
+        registry.add("memory", -2, READ, Keys.AFTER_SUBCOMMAND, KeyCommands::memory);
+        registry.add("object", -2, READ, Keys.AFTER_SUBCOMMAND, KeyCommands::object);
+        registry.add("persist", 2, SHRINK, Keys.ONE, KeyCommands::persist);
+        registry.add("pexpire", -3, SHRINK, Keys.ONE, call -> expire(call, 1, true));
+        registry.add("pexpireat", -3, SHRINK, Keys.ONE, call -> expire(call, 1, false));
+        registry.add("pexpiretime", 2, READ, Keys.ONE, call -> expiry(call, 1, false));
+        registry.add("pttl", 2, READ, Keys.ONE, call -> expiry(call, 1, true));
+        registry.add("rename", 3, GROW, Keys.TWO, call -> rename(call, false));
+        registry.add("renamenx", 3, GROW, Keys.TWO, call -> rename(call, true));
+        registry.add("touch", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::exists);
+        registry.add("ttl", 2, READ, Keys.ONE, call -> expiry(call, 1000, true));
+        registry.add("type", 2, READ, Keys.ONE, KeyCommands::type);
+        registry.add("unlink", -2, SHRINK, Keys.ALL, Split.BY_KEY, KeyCommands::delete);
+        registry.add("watch", -2, READ, Keys.ALL, Split.BY_KEY, KeyCommands::versions);
+    }
 
     static Action delete(Invocation call) {
         return keys -> {
@@ -36,7 +66,7 @@ final class KeyCommands {
 
     static Action type(Invocation call) {
         return keys -> Replies.status(keys.get(call.bytes(1))
-                .map(value -> value.getFields() > 0 ? "hash" : "string")
+                .map(value -> ValueTypes.name(ValueTypes.of(value)))
                 .orElse("none"));
     }
 
@@ -133,8 +163,7 @@ final class KeyCommands {
                 return Replies.flag(false);
             }
             if (!from.equals(to)) {
-                copy(keys, from, value, to);
-                keys.delete(from);
+                copy(keys, from, value, to, true);
             }
             return onlyMissing ? Replies.flag(true) : Replies.OK;
         };
@@ -152,7 +181,7 @@ final class KeyCommands {
             if (value.isEmpty() || !replaces && keys.get(to).isPresent()) {
                 return Replies.flag(false);
             }
-            copy(keys, from, value.get(), to);
+            copy(keys, from, value.get(), to, false);
             return Replies.flag(true);
         };
     }
@@ -171,23 +200,26 @@ final class KeyCommands {
         return replaces;
     }
 
-    private static void copy(KeySpace keys, ByteString from, StoredValue value, ByteString to) {
-        if (value.getFields() == 0) {
-            keys.put(to, value.getValue(), value.getExpiresAtMillis());
-            return;
+    /** Every row has its key in it, so even renaming a collection rewrites all of it. */
+    private static void copy(KeySpace keys, ByteString from, StoredValue value, ByteString to, boolean moves)
+            throws Rejected {
+        Elements copy = null;
+        if (value.getFields() > 0) {
+            keys.delete(to, KeySpace.SILENT);
+            copy = Elements.raw(keys, to, value.getType(), 0);
+            copy.setMetadata(value.getValue());
+            copy.expireAt(value.getExpiresAtMillis());
+            Elements.raw(keys, from, value.getType(), 0).visit(copy::put);
         }
-        var fields = new ArrayList<HashField>();
-        long[] bytes = {0};
-        keys.fields(from).visit(null, field -> {
-            fields.add(field);
-            bytes[0] += field.getSerializedSize();
-            // A larger hash cannot be written, and putFields rejects it.
-            return bytes[0] <= SizeLimits.OPERATION_CHANGES;
-        });
-        if (keys.get(to).isPresent()) {
-            keys.delete(to);
+        if (moves) {
+            keys.delete(from, "rename_from");
         }
-        keys.putFields(to, fields, value.getFields(), value.getExpiresAtMillis());
+        String event = moves ? "rename_to" : "copy_to";
+        if (copy == null) {
+            keys.put(to, value.getValue(), value.getExpiresAtMillis(), event);
+        } else {
+            copy.save(event);
+        }
     }
 
     // ---- inspecting ---------------------------------------------------------------------------------------------
@@ -209,7 +241,12 @@ final class KeyCommands {
     /** The encoding that Redis would report. Aitta stores all values the same way. */
     private static String encoding(StoredValue value) {
         if (value.getFields() > 0) {
-            return "hashtable";
+            return switch (value.getType()) {
+                case VALUE_TYPE_LIST -> "quicklist";
+                case VALUE_TYPE_SORTED_SET -> "skiplist";
+                case VALUE_TYPE_STREAM -> "stream";
+                default -> "hashtable";
+            };
         }
         if (Numbers.read(value.getValue()).isPresent()) {
             return "int";
@@ -231,17 +268,16 @@ final class KeyCommands {
             if (current.isEmpty()) {
                 return Replies.NIL;
             }
-            long ownBytes = (call.cursor() == null ? key.size() : 0)
-                    + current.get().getValue().size();
+            long ownBytes = call.cursor() == null
+                    ? key.size() + current.get().getValue().size()
+                    : 0;
             var usage = Replies.integer(ownBytes).toBuilder();
             if (current.get().getFields() > 0) {
                 HashCommands.visitPart(
                         call,
-                        keys.fields(key),
+                        call.open(keys, 2, current.get().getType()),
                         usage,
-                        field -> usage.setInteger(usage.getInteger()
-                                + field.getName().size()
-                                + field.getValue().size()));
+                        (name, value) -> usage.setInteger(usage.getInteger() + name.size() + value.size()));
             }
             return usage.build();
         };

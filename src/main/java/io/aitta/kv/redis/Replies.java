@@ -1,6 +1,8 @@
 package io.aitta.kv.redis;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.Scores;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisReply.Kind;
 import io.aitta.proto.v1.ErrorReason;
@@ -17,7 +19,7 @@ public final class Replies {
 
     private Replies() {}
 
-    private static RedisReply.Builder of(Kind kind) {
+    public static RedisReply.Builder of(Kind kind) {
         return RedisReply.newBuilder().setKind(kind);
     }
 
@@ -50,12 +52,39 @@ public final class Replies {
         return of(Kind.BULK).setText(bytes).build();
     }
 
+    public static RedisReply bulk(String text) {
+        return bulk(ByteString.copyFromUtf8(text));
+    }
+
+    public static RedisReply number(double number) {
+        return of(Kind.DOUBLE)
+                .setText(ByteString.copyFromUtf8(Scores.format(number)))
+                .build();
+    }
+
     public static RedisReply bulkOrNil(Optional<ByteString> bytes) {
         return bytes.map(Replies::bulk).orElse(NIL);
     }
 
     public static RedisReply.Builder array() {
         return of(Kind.ARRAY);
+    }
+
+    public static RedisReply array(RedisReply... elements) {
+        return array().addAllElements(List.of(elements)).build();
+    }
+
+    public static RedisReply bulks(List<ByteString> elements) {
+        return array().addAllElements(Lists.transform(elements, Replies::bulk)).build();
+    }
+
+    public static RedisReply.Builder set() {
+        return of(Kind.SET);
+    }
+
+    /** A list of pairs, whose elements alternate as those of a map do. */
+    public static RedisReply.Builder pairs() {
+        return of(Kind.PAIRS);
     }
 
     /** A map reply, whose elements alternate between names and values. */

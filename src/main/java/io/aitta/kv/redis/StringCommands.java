@@ -1,10 +1,16 @@
 package io.aitta.kv.redis;
 
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
+import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
+
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.Strings;
 import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.redis.DataCommand.Split;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.StoredValue;
 import java.util.Optional;
@@ -13,6 +19,31 @@ import java.util.OptionalLong;
 /** Commands on string values. */
 final class StringCommands {
     private StringCommands() {}
+
+    static void register(Registry registry) {
+        registry.add("append", 3, GROW, Keys.ONE, StringCommands::append);
+        registry.add("decr", 2, GROW, Keys.ONE, call -> increment(call, -1));
+        registry.add("decrby", 3, GROW, Keys.ONE, StringCommands::decrementBy);
+        registry.add("delifeq", 3, SHRINK, Keys.ONE, StringCommands::deleteIfEqual);
+        registry.add("get", 2, READ_VALUE, Keys.ONE, StringCommands::get);
+        registry.add("getdel", 2, SHRINK, Keys.ONE, StringCommands::getAndDelete);
+        registry.add("getex", -2, SHRINK, Keys.ONE, StringCommands::getAndExpire);
+        registry.add("getrange", 4, READ_VALUE, Keys.ONE, StringCommands::getRange);
+        registry.add("getset", 3, GROW, Keys.ONE, StringCommands::getAndSet);
+        registry.add("incr", 2, GROW, Keys.ONE, call -> increment(call, 1));
+        registry.add("incrby", 3, GROW, Keys.ONE, call -> increment(call, call.integer(2)));
+        registry.add("incrbyfloat", 3, GROW, Keys.ONE, StringCommands::incrementByDecimal);
+        registry.add("mget", -2, READ_VALUE, Keys.ALL, Split.BY_KEY, StringCommands::getMany);
+        registry.add("mset", -3, GROW, Keys.PAIRS, Split.BY_PARTITION, StringCommands::setMany);
+        registry.add("msetnx", -3, GROW, Keys.PAIRS, StringCommands::setManyIfMissing);
+        registry.add("psetex", 4, GROW, Keys.ONE, call -> setWithTime(call, 1));
+        registry.add("set", -3, GROW, Keys.ONE, StringCommands::set);
+        registry.add("setex", 4, GROW, Keys.ONE, call -> setWithTime(call, 1000));
+        registry.add("setnx", 3, GROW, Keys.ONE, StringCommands::setManyIfMissing);
+        registry.add("setrange", 4, GROW, Keys.ONE, StringCommands::setRange);
+        registry.add("strlen", 2, READ, Keys.ONE, StringCommands::length);
+        registry.add("substr", 4, READ_VALUE, Keys.ONE, StringCommands::getRange);
+    }
 
     // ---- reading ------------------------------------------------------------------------------------------------
 
@@ -223,7 +254,7 @@ final class StringCommands {
         String amount = Numbers.decimal(call.text(2), "ERR increment would produce NaN or Infinity");
         return keys -> {
             var sum = Numbers.add(Strings.get(keys, key), amount, "ERR value is not a valid float");
-            keys.put(key, sum, keys.keptExpiry(key, call.defaultTimeToLiveMillis()));
+            keys.put(key, sum, keys.keptExpiry(key, call.defaultTimeToLiveMillis()), "incrbyfloat");
             return Replies.bulk(sum);
         };
     }

@@ -28,6 +28,7 @@ import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -125,7 +126,7 @@ public final class CborMessageModule extends SimpleModule {
     }
 
     /**
-     * Writes a page of a scan as one array: first {@code next}, then six values for each row. The names of fields would need more
+     * Writes a page of a scan as one array: first {@code next}, then seven values for each row. The names of fields would need more
      * space than most rows, and writing and reading each row as an object of its own would make scans slower.
      */
     private static final class PageSerializer extends JsonSerializer<ReplicaStore.Page> {
@@ -140,6 +141,7 @@ public final class CborMessageModule extends SimpleModule {
                 out.writeNumber(row.value().version());
                 out.writeNumber(row.value().expiresAtMillis());
                 out.writeNumber(row.value().fields());
+                out.writeNumber(row.value().type().getNumber());
             }
             out.writeEndArray();
         }
@@ -164,8 +166,12 @@ public final class CborMessageModule extends SimpleModule {
                 in.nextToken();
                 var field = read(in);
                 in.nextToken();
-                var value =
-                        new Value(in.getBinaryValue(), in.nextLongValue(0), in.nextLongValue(0), in.nextLongValue(0));
+                var value = new Value(
+                        in.getBinaryValue(),
+                        in.nextLongValue(0),
+                        in.nextLongValue(0),
+                        in.nextLongValue(0),
+                        ValueType.forNumber(in.nextIntValue(0)));
                 rows.add(new ReplicaStore.Row(key, field, value));
             }
             return new ReplicaStore.Page(rows, next);

@@ -251,10 +251,20 @@ final class Engine {
      * @return whether the visitor has stopped before the end of the range
      */
     boolean visit(ReadOptions options, byte[] from, byte[] to, Visitor visitor) throws RocksDBException {
-        try (var end = new Slice(to);
-                var bounded = new ReadOptions(options).setIterateUpperBound(end);
+        return visit(options, from, to, false, visitor);
+    }
+
+    /** @param reverse whether to begin with the last row */
+    boolean visit(ReadOptions options, byte[] from, byte[] to, boolean reverse, Visitor visitor)
+            throws RocksDBException {
+        try (var start = new Slice(from);
+                var end = new Slice(to);
+                var bounded =
+                        new ReadOptions(options).setIterateLowerBound(start).setIterateUpperBound(end);
                 var rows = db.newIterator(bounded)) {
-            for (rows.seek(from); rows.isValid(); rows.next()) {
+            Runnable seek = reverse ? rows::seekToLast : rows::seekToFirst;
+            Runnable step = reverse ? rows::prev : rows::next;
+            for (seek.run(); rows.isValid(); step.run()) {
                 if (!visitor.visit(rows)) {
                     return true;
                 }

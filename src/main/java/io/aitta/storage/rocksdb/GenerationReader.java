@@ -24,7 +24,7 @@ class GenerationReader implements RowReader {
     }
 
     @Override
-    public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+    public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
         Engine.Visitor withoutPrefix = row -> {
             byte[] key = row.key();
             return visitor.test(Arrays.copyOfRange(key, prefix.length, key.length), row.value());
@@ -33,7 +33,7 @@ class GenerationReader implements RowReader {
                 .inside(
                         "read rows",
                         () -> engine.visit(
-                                options, RowKeys.join(prefix, from), RowKeys.join(prefix, to), withoutPrefix));
+                                options, RowKeys.join(prefix, from), RowKeys.join(prefix, to), reverse, withoutPrefix));
     }
 
     @Override

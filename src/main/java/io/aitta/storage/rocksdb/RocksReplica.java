@@ -94,9 +94,9 @@ final class RocksReplica implements ReplicaStore {
         return new GenerationReader(
                 engine, engine.newest(), RowKeys.generationStart(dataId, applyState.getGeneration())) {
             @Override
-            public boolean visit(byte[] from, byte[] to, BiPredicate<byte[], byte[]> visitor) {
+            public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
                 byte[] first = expiry.skipTombstones(from);
-                return Arrays.compareUnsigned(first, to) < 0 && super.visit(first, to, visitor);
+                return Arrays.compareUnsigned(first, to) < 0 && super.visit(first, to, reverse, visitor);
             }
         };
     }

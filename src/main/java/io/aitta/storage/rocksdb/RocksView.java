@@ -6,6 +6,7 @@ import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.Value;
+import io.aitta.kv.ValueTypes;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredField;
@@ -117,7 +118,12 @@ final class RocksView implements ReplicaStore.View {
     private static Value value(byte[] row, boolean keysOnly) {
         var stored = Rows.parse(StoredValue.parser(), row);
         return keysOnly
-                ? new Value(NO_BYTES, stored.getVersion(), stored.getExpiresAtMillis(), stored.getFields())
+                ? new Value(
+                        NO_BYTES,
+                        stored.getVersion(),
+                        stored.getExpiresAtMillis(),
+                        stored.getFields(),
+                        ValueTypes.of(stored))
                 : Value.of(stored);
     }
 

@@ -18,6 +18,7 @@ import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.MultiGetRequest;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.SetFieldsRequest;
+import io.aitta.proto.v1.ValueType;
 import io.grpc.Status.Code;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -65,7 +66,7 @@ class HashKeysTest {
 
     @Test
     void a_scan_returns_the_field_count_of_a_hash() {
-        open.partitions.scans.put("h", new Value(new byte[0], 3, 0, 17));
+        open.partitions.scans.put("h", new Value(new byte[0], 3, 0, 17, ValueType.VALUE_TYPE_HASH));
         var entry = kv.scanPage(ScanRequest.newBuilder().setTable("default").build())
                 .getEntries(0);
         assertThat(entry.getFields()).isEqualTo(17);

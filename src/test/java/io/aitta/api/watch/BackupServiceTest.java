@@ -23,6 +23,7 @@ import io.aitta.proto.v1.BackupRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.ReadPartitionRequest;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.storage.rocksdb.ReplicaStore.Page;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import io.grpc.Status.Code;
@@ -106,7 +107,7 @@ class BackupServiceTest {
         var rows = List.of(
                 new Row(h, ByteString.copyFromUtf8("a"), new Value(new byte[] {1}, 0, 0)),
                 new Row(h, ByteString.copyFromUtf8("b"), new Value(new byte[] {2}, 0, 0)),
-                new Row(h, new Value(new byte[0], 5, 12_345, 2)));
+                new Row(h, new Value(new byte[0], 5, 12_345, 2, ValueType.VALUE_TYPE_HASH)));
         scans.onScan = ask -> new ScanReply.Page(new Page(rows, null), "", 7, 2, 1_000);
         var events = events(read(Optional.empty()));
         assertThat(events)
@@ -123,7 +124,7 @@ class BackupServiceTest {
         var rows = List.of(
                 new Row(h, ByteString.copyFromUtf8("a"), new Value(new byte[60_000], 0, 0)),
                 new Row(h, ByteString.copyFromUtf8("b"), new Value(new byte[500_000], 0, 0)),
-                new Row(h, new Value(new byte[0], 5, 0, 2)));
+                new Row(h, new Value(new byte[0], 5, 0, 2, ValueType.VALUE_TYPE_HASH)));
         scans.onScan = ask -> new ScanReply.Page(new Page(rows, null), "", 7, 2, 1_000);
         assertThat(events(read(Optional.empty())))
                 .extracting(Event::getFieldsCount)

@@ -17,6 +17,7 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ValueType;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.List;
@@ -78,7 +79,12 @@ class ScanMessagesTest {
             rows.add(new ReplicaStore.Row(
                     key,
                     ByteString.EMPTY,
-                    new Value(value, Long.MAX_VALUE - i, Long.MAX_VALUE - 2L * i, Long.MAX_VALUE - 3L * i)));
+                    new Value(
+                            value,
+                            Long.MAX_VALUE - i,
+                            Long.MAX_VALUE - 2L * i,
+                            Long.MAX_VALUE - 3L * i,
+                            ValueType.VALUE_TYPE_HASH)));
         }
         var next = ByteString.copyFrom(new byte[32 << 10]);
         var page = new ScanReply.Page(

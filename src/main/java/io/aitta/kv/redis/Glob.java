@@ -1,6 +1,5 @@
-package io.aitta.api.redis;
+package io.aitta.kv.redis;
 
-import io.aitta.kv.redis.RedisException;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -10,20 +9,20 @@ import java.util.List;
  * A pattern for keys with {@code *}, {@code ?}, {@code [a-c]} and {@code [^a]}. A backslash makes the next character
  * literal.
  */
-final class Glob {
+public final class Glob {
     /**
      * The maximum pattern length. Long patterns are slow to match, and would block threads that other requests need.
      */
-    static final int MAX_BYTES = 4096;
+    public static final int MAX_BYTES = 4096;
 
-    static final Glob ALL = new Glob(new byte[] {'*'});
+    public static final Glob ALL = new Glob(new byte[] {'*'});
 
     private final byte[] pattern;
     /** The bytes that match at each position; null stands for a star. */
     private final List<BitSet> elements = new ArrayList<>();
 
     /** @throws RedisException if the pattern is too long */
-    Glob(byte[] pattern) {
+    public Glob(byte[] pattern) {
         if (pattern.length > MAX_BYTES) {
             throw RedisException.tooLarge("pattern", MAX_BYTES);
         }
@@ -80,12 +79,12 @@ final class Glob {
         return Math.min(at + 1, pattern.length);
     }
 
-    boolean isAll() {
+    public boolean isAll() {
         return elements.size() == 1 && elements.get(0) == null;
     }
 
     /** Returns the longest prefix that every match must have; may be empty. */
-    byte[] prefix() {
+    public byte[] prefix() {
         var prefix = new ByteArrayOutputStream();
         for (BitSet bytes : elements) {
             if (bytes == null || bytes.cardinality() != 1) {
@@ -97,7 +96,7 @@ final class Glob {
     }
 
     /** Returns whether the text matches, in O(pattern length * text length) time at worst. */
-    boolean matches(byte[] text) {
+    public boolean matches(byte[] text) {
         int p = 0;
         int t = 0;
         int afterStar = -1;

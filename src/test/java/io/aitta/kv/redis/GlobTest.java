@@ -1,9 +1,8 @@
-package io.aitta.api.redis;
+package io.aitta.kv.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.kv.redis.RedisException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import org.junit.jupiter.api.Assertions;

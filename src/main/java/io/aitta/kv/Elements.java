@@ -1,0 +1,329 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.StoredField;
+import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.FieldRange;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+
+/**
+ * The rows of one collection, for the duration of one command: a sorted map from names to values, plus metadata. Each
+ * collection type is an encoding over this class. Writes are buffered and visible to this handle's reads, and
+ * {@link #save} logs them as one change. So a command that fails before it saves has no effect.
+ *
+ * <p>Stored names and metadata begin with a <em>generation</em>, which is chosen when the key is created and is hidden
+ * from callers. A queue that is emptied and created again therefore does not iterate over the tombstones of its
+ * predecessors. Correctness does not depend on it, so generations may repeat. Hashes have none, because their names are
+ * part of the gRPC API.
+ */
+public final class Elements {
+    public static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
+
+    static final int GENERATION_BYTES = Short.BYTES;
+
+    /**
+     * More rows are deleted with a range tombstone. Each of those slows down reads until it is compacted, so fewer rows
+     * are deleted one by one.
+     */
+    static final int FEW_ROWS = 128;
+
+    private static final ByteString ZERO = ByteString.copyFrom(new byte[1]);
+
+    private final KeySpace keys;
+    private final ByteString key;
+    private final ValueType type;
+    private final ByteString generation;
+
+    /** What all row keys begin with, up to and including the generation. */
+    private final byte[] prefix;
+
+    private final RowBatch writes = new RowBatch();
+    private final RowReader rows;
+
+    private long size;
+    private ByteString metadata = ByteString.EMPTY;
+    private long expiresAtMillis;
+    private long writtenBytes;
+
+    /** Whether the stored content of the key, if any, is to be discarded. */
+    private boolean isCleared;
+
+    private boolean isChanged;
+
+    /** @param header null to begin without rows */
+    private Elements(
+            KeySpace keys, ByteString key, ValueType type, StoredValue header, long timeToLiveMillis, boolean isRaw) {
+        this.keys = keys;
+        this.key = key;
+        this.type = type;
+        int generationBytes = isRaw || type == ValueType.VALUE_TYPE_HASH ? 0 : GENERATION_BYTES;
+        var stored = header != null ? header.getValue() : bigEndian(keys.version(), GENERATION_BYTES);
+        generation = stored.substring(0, Math.min(generationBytes, stored.size()));
+        prefix = RowLayout.field(key, generation);
+        rows = writes.over(keys.rows());
+        if (header == null) {
+            expiresAtMillis = keys.expiresAt(timeToLiveMillis);
+            clear();
+            isChanged = false;
+        } else {
+            expiresAtMillis = header.getExpiresAtMillis();
+            size = header.getFields();
+            metadata = stored.substring(generation.size());
+        }
+    }
+
+    /**
+     * Opens the collection at a key. A missing key counts as an empty collection.
+     *
+     * @param timeToLiveMillis for a new key, 0 for none; an existing key keeps its expiry time
+     * @throws Rejected if the key holds another type
+     */
+    public static Elements open(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) throws Rejected {
+        return new Elements(keys, key, type, keys.get(key, type).orElse(null), timeToLiveMillis, false);
+    }
+
+    /** Like {@link #open}, but names and metadata are as stored. For copying a collection of any type. */
+    public static Elements raw(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) throws Rejected {
+        return new Elements(keys, key, type, keys.get(key, type).orElse(null), timeToLiveMillis, true);
+    }
+
+    /** An empty collection that, when saved, replaces whatever the key holds. */
+    public static Elements replace(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) {
+        var elements = new Elements(keys, key, type, null, timeToLiveMillis, false);
+        elements.isChanged = true;
+        return elements;
+    }
+
+    /** The stored names of a collection's rows, expired or not; null unless they are few and cheap to read. */
+    static List<ByteString> fewNames(KeySpace keys, ByteString key, StoredValue header) {
+        var names = new ArrayList<ByteString>();
+        if (header.getFields() <= FEW_ROWS && !keys.shouldYield()) {
+            var elements = new Elements(keys, key, ValueTypes.of(header), header, 0, false);
+            elements.visit((name, value) -> names.add(elements.generation.concat(name))
+                    && names.size() < header.getFields()
+                    && !keys.shouldYield());
+        }
+        return names.size() == header.getFields() ? names : null;
+    }
+
+    /** The first possible name after this one. */
+    public static ByteString after(ByteString name) {
+        return name.concat(ZERO);
+    }
+
+    /** The lowest bytes of a number, which sort as the unsigned number does. */
+    public static ByteString bigEndian(long number, int bytes) {
+        return ByteString.copyFrom(
+                ByteBuffer.allocate(Long.BYTES).putLong(number).array(), Long.BYTES - bytes, bytes);
+    }
+
+    /** The inverse of {@link #bigEndian}. */
+    public static long numberAt(ByteString name, int offset, int bytes) {
+        long number = 0;
+        for (int i = offset; i < offset + bytes; i++) {
+            number = number << Byte.SIZE | name.byteAt(i) & 0xff;
+        }
+        return number;
+    }
+
+    // ---- reading ------------------------------------------------------------------------------------------------
+
+    /** The number of rows. */
+    public long size() {
+        return size;
+    }
+
+    /** Empty for a new collection. */
+    public ByteString metadata() {
+        return metadata;
+    }
+
+    public Optional<ByteString> get(ByteString name) {
+        return Optional.ofNullable(rows.get(rowKey(name))).map(this::valueIn);
+    }
+
+    /** Visits all rows in the order of their names. */
+    public boolean visit(BiPredicate<ByteString, ByteString> visitor) {
+        return visit(ByteString.EMPTY, null, false, visitor);
+    }
+
+    /**
+     * Visits the rows from {@code from} (inclusive) to {@code to} (exclusive; null for the end).
+     *
+     * @param reverse whether to begin with the last of them
+     * @param visitor gets name and value, and returns whether to continue. It must not write to this collection
+     * @return whether the visitor stopped the iteration
+     */
+    public boolean visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor) {
+        return (to == null || ORDER.compare(from, to) < 0)
+                && rows.visit(
+                        rowKey(from),
+                        to == null ? end() : rowKey(to),
+                        reverse,
+                        (rowKey, row) -> visitor.test(suffix(rowKey, prefix.length), valueIn(row)));
+    }
+
+    /** The first name that {@link #visit} would find. */
+    public Optional<ByteString> firstName(ByteString from, ByteString to, boolean reverse) {
+        var found = new ArrayList<ByteString>(1);
+        visit(from, to, reverse, (name, value) -> !found.add(name));
+        return found.stream().findFirst();
+    }
+
+    // ---- writing ------------------------------------------------------------------------------------------------
+
+    /** Every change repeats the metadata, so it should be small. */
+    public void setMetadata(ByteString next) {
+        isChanged |= !next.equals(metadata);
+        metadata = next;
+    }
+
+    /** @param millis 0 for never */
+    public void expireAt(long millis) {
+        isChanged |= millis != expiresAtMillis;
+        expiresAtMillis = millis;
+    }
+
+    /** Writes a row, and returns whether it is new. */
+    public boolean put(ByteString name, ByteString value) {
+        boolean isNew = get(name).isEmpty();
+        size += isNew ? 1 : 0;
+        update(name, value);
+        return isNew;
+    }
+
+    /** Writes a row that is known to be new, which saves a read. */
+    public void insert(ByteString name, ByteString value) {
+        size++;
+        update(name, value);
+    }
+
+    /** Overwrites a row that is known to exist. */
+    public void update(ByteString name, ByteString value) {
+        write(name, StoredField.newBuilder().setValue(value).build().toByteArray());
+    }
+
+    /** Deletes a row, and returns whether it existed. */
+    public boolean delete(ByteString name) {
+        boolean exists = get(name).isPresent();
+        if (exists) {
+            remove(name);
+        }
+        return exists;
+    }
+
+    /** Deletes a row that is known to exist. */
+    public void remove(ByteString name) {
+        size--;
+        write(name, RowBatch.TOMBSTONE);
+    }
+
+    private void write(ByteString name, byte[] row) {
+        writtenBytes += name.size() + row.length;
+        MeteredRows.requireWritable((long) prefix.length * writes.rows().size(), writtenBytes);
+        writes.put(rowKey(name), row);
+        isChanged = true;
+    }
+
+    /** Deletes the {@code count} rows from {@code from} to {@code to} (exclusive), at a cost that is bounded. */
+    public void deleteRange(ByteString from, ByteString to, long count) {
+        var names = new ArrayList<ByteString>();
+        if (count > 0 && count <= FEW_ROWS) {
+            visit(from, to, false, (name, value) -> names.add(name) && names.size() < count && !keys.shouldYield());
+        }
+        if (names.size() == count) {
+            names.forEach(this::remove);
+        } else {
+            writes.deleteRange(rowKey(from), rowKey(to));
+            size -= count;
+            isChanged = true;
+        }
+    }
+
+    /** Deletes all rows, at a cost that is bounded. */
+    public void clear() {
+        writes.deleteRange(prefix, end());
+        size = 0;
+        isCleared = true;
+        isChanged = true;
+    }
+
+    /**
+     * Logs the writes, if there are any, and deletes the key if no rows remain. The handle must not be used afterwards.
+     *
+     * @param event the name of the Redis keyspace event, such as {@code lpush}
+     */
+    public void save(String event) {
+        if (!isChanged) {
+            return;
+        }
+        var change = Change.newBuilder().setKey(key).setType(type).setEvent(event);
+        if (size == 0) {
+            boolean areAllListed = writes.deletedRanges().isEmpty();
+            keys.deleteCollection(
+                    change,
+                    areAllListed
+                            ? writes.rows().keySet().stream()
+                                    .map(this::storedName)
+                                    .toList()
+                            : null);
+            return;
+        }
+        if (isCleared) {
+            keys.delete(key, KeySpace.SILENT);
+        } else {
+            writes.deletedRanges()
+                    .forEach((from, to) -> change.addDeletedRanges(
+                            FieldRange.newBuilder().setFrom(storedName(from)).setTo(storedName(to))));
+        }
+        writes.rows().forEach((rowKey, row) -> {
+            var field = HashField.newBuilder().setName(storedName(rowKey));
+            change.addFields(row == RowBatch.TOMBSTONE ? field : field.setValue(valueIn(row)));
+        });
+        keys.putCollection(
+                change.setFieldCount(size).setValue(generation.concat(metadata)).setExpiresAtMillis(expiresAtMillis));
+    }
+
+    // ---- row keys -----------------------------------------------------------------------------------------------
+
+    private byte[] rowKey(ByteString name) {
+        byte[] rowKey = Arrays.copyOf(prefix, prefix.length + name.size());
+        name.copyTo(rowKey, prefix.length);
+        return rowKey;
+    }
+
+    /** The first row key that is after all those with the prefix. */
+    private byte[] end() {
+        int length = prefix.length;
+        while (prefix[length - 1] == (byte) 0xff) {
+            length--;
+        }
+        byte[] end = Arrays.copyOf(prefix, length);
+        end[length - 1]++;
+        return end;
+    }
+
+    private ByteString storedName(byte[] rowKey) {
+        return suffix(rowKey, prefix.length - generation.size());
+    }
+
+    /** A copy, because a view would keep the collection's key in memory once for each name. */
+    private static ByteString suffix(byte[] rowKey, int from) {
+        return ByteString.copyFrom(rowKey, from, rowKey.length - from);
+    }
+
+    private ByteString valueIn(byte[] row) {
+        return row.length == 0
+                ? ByteString.EMPTY
+                : rows.parse(StoredField.parser(), row).getValue();
+    }
+}

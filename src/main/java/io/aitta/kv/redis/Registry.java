@@ -1,0 +1,35 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.DataCommand.Access;
+import io.aitta.kv.redis.DataCommand.Definition;
+import io.aitta.kv.redis.DataCommand.Split;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+
+/** Collects the commands of each data type. {@link DataCommand} explains the parameters. */
+record Registry(Map<ByteString, DataCommand> commands) {
+    void add(String name, int arity, Access access, Keys keys, Definition definition) {
+        add(name, arity, access, keys, Split.NEVER, definition);
+    }
+
+    void add(String name, int arity, Access access, Keys keys, Split split, Definition definition) {
+        add(new DataCommand(name, arity, access, keys, split, definition, null));
+    }
+
+    /** @param blocking gets arguments that {@code attempt} has accepted; returns empty if this call does not block */
+    void addBlocking(
+            String name,
+            int arity,
+            Access access,
+            Keys keys,
+            Definition attempt,
+            Function<Arguments, Optional<Blocking>> blocking) {
+        add(new DataCommand(name, arity, access, keys, Split.NEVER, attempt, blocking));
+    }
+
+    private void add(DataCommand command) {
+        commands.put(ByteString.copyFromUtf8(command.name()), command);
+    }
+}

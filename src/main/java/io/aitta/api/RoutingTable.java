@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.PartitionRoute;
@@ -18,8 +19,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
 /**
@@ -49,6 +52,8 @@ public final class RoutingTable {
         for (var partition : topology.getPartitionsList()) {
             TableRoutes routes = tables.get(partition.getTable());
             if (routes != null && partition.getPartition() < routes.routes.length) {
+                routes.parents[partition.getPartition()] =
+                        partition.hasParent() ? OptionalInt.of(partition.getParent()) : OptionalInt.empty();
                 partition.getReplicasList().stream()
                         .filter(replica -> replica.getRole() != Role.ROLE_LEARNER && isReachable(replica.getNode()))
                         .min(Comparator.comparing((Replica replica) -> replica.getRole() != Role.ROLE_PRIMARY))
@@ -111,6 +116,12 @@ public final class RoutingTable {
         return tables.containsKey(name);
     }
 
+    boolean isDropped(PartitionId partition) {
+        TableRoutes routes = tables.get(partition.table());
+        return partition.tableEpoch() <= topology.getEpoch()
+                && (routes == null || routes.tableEpoch() != partition.tableEpoch());
+    }
+
     /** @throws ApiException if there is no such table */
     public TableRoutes table(String name) {
         TableRoutes routes = tables.get(name);
@@ -169,6 +180,7 @@ public final class RoutingTable {
         private final PartitionId[] ids;
         private final PartitionRoute[] routes;
         private final String[] entryNodes;
+        private final OptionalInt[] parents;
 
         private TableRoutes(int clusterHash, long knownEpoch, Table table, SlotMap slots) {
             this.clusterHash = clusterHash;
@@ -178,6 +190,7 @@ public final class RoutingTable {
             this.ids = new PartitionId[table.getPartitions()];
             this.routes = new PartitionRoute[table.getPartitions()];
             this.entryNodes = new String[table.getPartitions()];
+            this.parents = new OptionalInt[table.getPartitions()];
             for (int i = 0; i < ids.length; i++) {
                 ids[i] = new PartitionId(table.getName(), table.getCreatedEpoch(), i);
             }
@@ -207,11 +220,36 @@ public final class RoutingTable {
 
         /** Whether the keys of an atomic request must have one slot. */
         public boolean isSharded() {
-            return table.getSharded();
+            return table.getSharded() || ids.length > 1;
         }
 
         public SlotMap slots() {
             return slots;
+        }
+
+        public SlotRange slotsOf(int partition) {
+            return slots.ranges().get(partition);
+        }
+
+        /** The partitions that own any of these slots, in the order of their slots. */
+        public IntStream partitionsIn(SlotRange range) {
+            return slots.partitions().filter(partition -> slotsOf(partition).overlaps(range));
+        }
+
+        /** The partition from which another was split; empty if that was created with the table. */
+        public OptionalInt parentOf(int partition) {
+            return parents[partition];
+        }
+
+        /**
+         * @param slot may be {@link SlotRule#SEVERAL}
+         * @throws ApiException if the table was split while a request for several slots was in flight
+         */
+        public PartitionId idOfSlot(int slot) {
+            if (slot == SlotRule.SEVERAL && ids.length > 1) {
+                throw ApiException.of(ErrorReason.CROSS_SLOT, SlotRule.explanation(this));
+            }
+            return ids[slots.partitionOfSlot(Math.max(slot, 0))];
         }
 
         public PartitionId id(int partition) {

@@ -291,7 +291,7 @@ public final class AittaTable {
 
     /**
      * Evaluates the conditions and executes one of two operation lists, atomically and in isolation from other calls.
-     * Rejected with CROSS_PARTITION if the keys span partitions.
+     * Rejected with CROSS_SLOT if the table is sharded and the keys have different slots.
      */
     public AittaFuture<TransactionResult> transaction(Transaction transaction) {
         var request = transaction.request();

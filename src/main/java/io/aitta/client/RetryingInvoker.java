@@ -59,10 +59,8 @@ final class RetryingInvoker {
     private final SessionWatermarks seen = new SessionWatermarks(SessionWatermarks.MAX_POSITIONS);
     private final AtomicBoolean begun = new AtomicBoolean();
     private final AtomicBoolean refreshing = new AtomicBoolean();
-    /**
-     * The newest epoch of a table in any reply. Until the router has this epoch, its slot maps may be outdated.
-     */
-    private final AtomicLong newestTableEpoch = new AtomicLong();
+    /** The newest epoch in any reply. Until the router has it, its slot maps may not place all positions. */
+    private final AtomicLong newestEpoch = new AtomicLong();
 
     private volatile boolean closed;
 
@@ -162,8 +160,8 @@ final class RetryingInvoker {
         }
         if (call.consistency != null && followsPositions(call.place.table(), call.consistency)) {
             String table = call.place.table();
-            SlotMap slots = header.getEpoch() < newestTableEpoch.get() ? null : router.slots(table);
-            seen.addTo(header, table, slots == null ? null : call.partitions(slots));
+            SlotMap slots = header.getEpoch() < newestEpoch.get() ? null : router.slots(table);
+            seen.addTo(header, table, slots == null ? null : router.withAncestors(table, call.partitions(slots)));
         }
         return header.build();
     }
@@ -174,8 +172,7 @@ final class RetryingInvoker {
         }
         seen.learn(place.table(), header.getPositionsList());
         if (header.getEpoch() > router.epoch()) {
-            header.getPositionsList()
-                    .forEach(position -> newestTableEpoch.accumulateAndGet(position.getTableEpoch(), Math::max));
+            newestEpoch.accumulateAndGet(header.getEpoch(), Math::max);
             if (header.hasRoute()) {
                 router.learn(place.table(), header.getRoute());
             }

@@ -22,6 +22,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
 
 /**
  * Chooses the node for each call, based on the latest topology that the client has seen: the node of the primary or of
@@ -58,6 +59,8 @@ final class Router {
         final Endpoint[][] near;
         /** The same for replicas in other zones. */
         final Endpoint[][] far;
+        /** The partition from which each was split, if any. */
+        final Map<Integer, Integer> parents = new HashMap<>();
 
         TableView(SlotMap slots, ReadConsistency defaultConsistency) {
             this.slots = slots;
@@ -104,6 +107,17 @@ final class Router {
     SlotMap slots(String table) {
         TableView known = view.tables.get(table);
         return known == null ? null : known.slots;
+    }
+
+    /** Adds the partitions from which these were split. A node that lags behind a split reads from one of those. */
+    IntStream withAncestors(String table, IntStream partitions) {
+        TableView known = view.tables.get(table);
+        return known == null || known.parents.isEmpty()
+                ? partitions
+                : partitions
+                        .flatMap(child ->
+                                IntStream.iterate(child, id -> id >= 0, id -> known.parents.getOrDefault(id, -1)))
+                        .distinct();
     }
 
     /** The table's default consistency; UNSPECIFIED if unknown. */
@@ -242,6 +256,9 @@ final class Router {
 
     private void place(TableView table, Partition partition, Map<String, Node> nodes, Map<String, Endpoint> endpoints) {
         int number = partition.getPartition();
+        if (partition.hasParent()) {
+            table.parents.put(number, partition.getParent());
+        }
         var near = new ArrayList<Endpoint>();
         var far = new ArrayList<Endpoint>();
         for (Replica replica : partition.getReplicasList()) {

@@ -40,7 +40,11 @@ public final class SlotMap {
 
     /** The id of the partition that owns the key's slot. The map must be {@linkplain #isComplete complete}. */
     public int partitionOf(byte[] key) {
-        int found = Arrays.binarySearch(firstSlots, KeyHash.slotOf(key));
+        return partitionOfSlot(KeyHash.slotOf(key));
+    }
+
+    public int partitionOfSlot(int slot) {
+        int found = Arrays.binarySearch(firstSlots, slot);
         return partitions[found >= 0 ? found : -found - 2];
     }
 

@@ -428,7 +428,7 @@ class AittaClientTest extends SingleNodeFixture {
         var keys = Transaction.of(Operation.delete(utf8("a")), Operation.delete(utf8("b")));
         var rejected = catchThrowableOfType(
                 Rejected.class, () -> createTable("t", 4).transaction(keys).await());
-        assertThat(rejected.reason()).isEqualTo(ErrorReason.CROSS_PARTITION);
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.CROSS_SLOT);
         assertThat(rejected.metadata())
                 .containsAllEntriesOf(Map.of("key_0", "a", "key_1", "b", "partition_0", "3", "partition_1", "0"));
     }

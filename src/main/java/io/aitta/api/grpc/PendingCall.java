@@ -76,8 +76,16 @@ final class PendingCall extends AtomicReference<PipelineResult> {
         }
     }
 
+    void complete(Message message, Throwable failure) {
+        if (failure == null) {
+            respond(message);
+        } else {
+            fail(failure);
+        }
+    }
+
     /** Completes the call with the supplier's response, or with the exception that it throws. */
-    void respondWith(Supplier<Message> response) {
+    void respondWith(Supplier<? extends Message> response) {
         try {
             respond(response.get());
         } catch (RuntimeException failure) {

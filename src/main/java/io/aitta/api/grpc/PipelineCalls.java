@@ -142,13 +142,7 @@ final class PipelineCalls {
             return;
         }
         if (prepared instanceof PartitionRequest.Write<?> write) {
-            write.describe(call.context());
-            partitions.writeAll(
-                    write.target().partition(),
-                    List.of(write.content()),
-                    write.acknowledgement(),
-                    call.deadlineNanos(),
-                    (position, reply) -> open.respondWith(() -> write.response(reply, call)));
+            write.send(partitions, call, open::respondWith);
             return;
         }
         // Calls that came before this one must begin before it.
@@ -158,11 +152,7 @@ final class PipelineCalls {
         memory.requireOpen();
         method.rpc.callUnary(request, call.chargedTo(memory)).whenComplete((response, failure) -> {
             memory.close();
-            if (failure == null) {
-                open.respond(response);
-            } else {
-                open.fail(failure);
-            }
+            open.complete(response, failure);
         });
     }
 

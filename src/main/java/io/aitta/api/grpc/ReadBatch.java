@@ -3,6 +3,7 @@ package io.aitta.api.grpc;
 import com.google.common.collect.Lists;
 import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.Routing;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.PartitionAccess;
@@ -75,11 +76,13 @@ final class ReadBatch {
         }
     }
 
-    private static void complete(List<Member> group, GetReply reply, Throwable failure) {
+    private void complete(List<Member> group, GetReply reply, Throwable failure) {
         for (int i = 0; i < group.size(); i++) {
             int position = i;
             var member = group.get(i);
-            if (failure == null) {
+            if (Routing.isMisrouted(reply)) {
+                member.request.redirect(partitions, member.call).whenComplete(member.pending::complete);
+            } else if (failure == null) {
                 member.pending.respondWith(() -> member.request.response(reply, position));
             } else {
                 member.pending.fail(failure);

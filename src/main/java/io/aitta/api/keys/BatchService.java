@@ -12,6 +12,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
@@ -34,7 +35,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 
 /**
  * Handles multi-key requests, which may span partitions. The whole request is validated up front, so a rejected request
@@ -53,7 +57,7 @@ public record BatchService(
         checkKeys(request.getKeysList());
         var freshness =
                 ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
-        return new MultiRead(request.getKeysList(), table, freshness, call).run();
+        return new MultiRead(request.getKeysList(), freshness, call).run(table);
     }
 
     public CompletionStage<MultiSetResponse> multiSet(MultiSetRequest request, Call call) {
@@ -73,7 +77,7 @@ public record BatchService(
         for (int i = 0; i < request.getEntriesCount(); i++) {
             last.put(request.getEntries(i).getKey(), i);
         }
-        var write = new MultiWrite();
+        var write = new MultiWrite(routing, table);
         var places = new HashMap<ByteString, Integer>();
         for (int i = 0; i < request.getEntriesCount(); i++) {
             KeyValue entry = request.getEntries(i);
@@ -84,7 +88,7 @@ public record BatchService(
             long timeToLive =
                     entry.hasTimeToLiveMillis() ? entry.getTimeToLiveMillis() : table.defaultTimeToLiveMillis();
             write.add(
-                    table.idOf(entry.getKey()),
+                    entry.getKey(),
                     Operations.set(
                             entry.getKey(),
                             entry.getValue(),
@@ -105,10 +109,10 @@ public record BatchService(
     public CompletionStage<MultiDeleteResponse> multiDelete(MultiDeleteRequest request, Call call) {
         TableRoutes table = checks.writable(request.getTable(), request.getHeader(), routing.now());
         checkKeys(request.getKeysList());
-        var write = new MultiWrite();
+        var write = new MultiWrite(routing, table);
         for (int i = 0; i < request.getKeysCount(); i++) {
             ByteString key = request.getKeys(i);
-            write.add(table.idOf(key), Operations.delete(key, RequestValidator.stamp(request.getHeader(), i)));
+            write.add(key, Operations.delete(key, RequestValidator.stamp(request.getHeader(), i)));
         }
         return write.run(partitions, checks.acknowledgement(request.getHeader()), call)
                 .thenApply(done -> {
@@ -166,31 +170,39 @@ public record BatchService(
         private final ReadFreshness freshness;
         private final Call call;
         private final KeyRead[] reads;
-        private final Map<Integer, Share> shares = new TreeMap<>();
+        private final List<ByteString> keys;
+        private final Map<PartitionId, Long> indexes = new ConcurrentSkipListMap<>();
         private final AtomicLong bytes = new AtomicLong();
 
-        MultiRead(List<ByteString> keys, TableRoutes table, ReadFreshness freshness, Call call) {
+        MultiRead(List<ByteString> keys, ReadFreshness freshness, Call call) {
             this.freshness = freshness;
             this.call = call;
             this.reads = new KeyRead[keys.size()];
-            for (int i = 0; i < keys.size(); i++) {
-                PartitionId partition = table.idOf(keys.get(i));
-                shares.computeIfAbsent(partition.partition(), unused -> new Share(partition))
-                        .add(i, keys.get(i).toByteArray());
-            }
+            this.keys = keys;
         }
 
-        CompletionStage<MultiGetResponse> run() {
+        CompletionStage<MultiGetResponse> run(TableRoutes table) {
             call.memory().onRelease(this::dropValues);
-            var all = shares.values().stream().map(Share::read).toArray(CompletableFuture[]::new);
-            return CompletableFuture.allOf(all).thenApply(done -> MultiGetResponse.newBuilder()
-                    .setHeader(routing.now()
-                            .header(shares.values().stream()
-                                    .filter(share -> share.wasRead)
-                                    .map(share -> RoutingTable.position(share.partition, share.index))
-                                    .toList()))
-                    .addAllReads(Arrays.asList(reads))
-                    .build());
+            return readAll(table, IntStream.range(0, keys.size()).boxed().toList())
+                    .thenApply(done -> MultiGetResponse.newBuilder()
+                            .setHeader(routing.now()
+                                    .header(indexes.entrySet().stream()
+                                            .map(index -> RoutingTable.position(index.getKey(), index.getValue()))
+                                            .toList()))
+                            .addAllReads(Arrays.asList(reads))
+                            .build());
+        }
+
+        private CompletableFuture<Void> readAll(TableRoutes table, List<Integer> positions) {
+            var shares = new TreeMap<PartitionId, Share>();
+            var levels = freshness.in(table);
+            for (int position : positions) {
+                byte[] key = keys.get(position).toByteArray();
+                shares.computeIfAbsent(table.idOf(key), id -> new Share(table, id, levels.of(id.partition())))
+                        .add(position, key);
+            }
+            return CompletableFuture.allOf(
+                    shares.values().stream().map(Share::read).toArray(CompletableFuture[]::new));
         }
 
         /** Releases the values once the response has been built or the connection has closed. */
@@ -200,15 +212,19 @@ public record BatchService(
 
         /** The keys of one partition, with their positions in the request. Used by one thread at a time. */
         private final class Share {
+            private final TableRoutes table;
             private final PartitionId partition;
+            private final ReadLevel level;
             private final List<Integer> positions = new ArrayList<>();
             private final List<byte[]> keys = new ArrayList<>();
             private int next;
-            private boolean wasRead;
-            private long index;
+            /** The positions of the keys that the partition may no longer own. */
+            private List<Integer> misrouted = List.of();
 
-            Share(PartitionId partition) {
+            Share(TableRoutes table, PartitionId partition, ReadLevel level) {
+                this.table = table;
                 this.partition = partition;
+                this.level = level;
             }
 
             void add(int position, byte[] key) {
@@ -222,7 +238,7 @@ public record BatchService(
                     call.memory().requireOpen();
                     var some = keys.subList(next, Math.min(next + KEYS_AT_ONCE, keys.size()));
                     var reply = partitions
-                            .read(partition, some, freshness.of(partition.partition()), call.deadlineNanos())
+                            .read(partition, some, level, call.deadlineNanos())
                             .toCompletableFuture();
                     if (!reply.isDone()) {
                         return reply.thenCompose(values -> {
@@ -235,12 +251,24 @@ public record BatchService(
                 while (next < keys.size()) {
                     reads[positions.get(next++)] = tooLarge();
                 }
-                return CompletableFuture.completedFuture(null);
+                return misrouted.isEmpty() ? CompletableFuture.completedFuture(null) : redirect();
+            }
+
+            /** Without newer routes, the keys keep their errors. */
+            private CompletableFuture<Void> redirect() {
+                return routing.refresh(table, call.deadlineNanos())
+                        .handle((newer, failure) -> failure == null
+                                ? readAll(newer, misrouted)
+                                : CompletableFuture.<Void>completedFuture(null))
+                        .thenCompose(Function.identity());
             }
 
             /** Stores the result of one read. If it was rejected, the partition's other keys get the same error. */
             private void fill(GetReply reply) {
                 if (reply instanceof Rejection rejected) {
+                    if (Routing.isMisrouted(rejected)) {
+                        misrouted = positions.subList(next, positions.size());
+                    }
                     var error = ApiException.of(rejected);
                     KeyRead failed =
                             KeyRead.newBuilder().setError(error.toKeyError()).build();
@@ -250,8 +278,7 @@ public record BatchService(
                     return;
                 }
                 var values = (GetReply.Found) reply;
-                wasRead = true;
-                index = Math.max(index, values.index());
+                indexes.merge(partition, values.index(), Math::max);
                 for (int i = 0; i < values.outcomes().size(); i++) {
                     reads[positions.get(next++)] =
                             values.value(i).map(MultiRead.this::found).orElse(KeyRead.getDefaultInstance());

@@ -1,11 +1,13 @@
 package io.aitta.api.keys;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.RequestContext;
+import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
+import io.aitta.api.WriteLanes;
+import io.aitta.common.PartitionId;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
@@ -17,8 +19,11 @@ import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ResponseHeader;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /**
  * A validated request for one partition. It holds the payload for the partition, and converts the partition's response
@@ -56,23 +61,34 @@ public sealed interface PartitionRequest<R extends Message> {
 
         @Override
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
+            var reply = new CompletableFuture<Supplier<R>>();
+            send(partitions, call, reply::complete);
+            return reply.thenApply(Supplier::get);
+        }
+
+        /** @param then gets a supplier of the response, which throws if the write was not done */
+        public void send(PartitionAccess partitions, Call call, Consumer<Supplier<R>> then) {
             describe(call.context());
-            return partitions
-                    .write(target.partition(), content, acknowledgement, call.deadlineNanos())
-                    .thenApply(response -> response(response, call));
+            WriteLanes.Observer observer = (partition, reply) -> then.accept(() -> response(partition, reply, call));
+            var write = new WriteLanes.Write(
+                    partitions, target.slot(), content, acknowledgement, call.deadlineNanos(), observer);
+            target.routing().send(target.table(), write);
         }
 
         /** @throws ApiException if the write was rejected or its outcome is unknown */
-        public R response(WriteReply response, Call call) {
+        private R response(PartitionId partition, WriteReply response, Call call) {
             call.context().setStages(response);
             Outcome outcome = outcome(response, onlyOrdered, call);
-            return toResponse.apply(target.header(MultiWrite.index(response)), outcome);
+            return toResponse.apply(target.header(partition, MultiWrite.index(response)), outcome);
         }
     }
 
     /** A read of one key. */
     record Read<R extends Message>(
-            Target target, byte[] content, ReadLevel level, BiFunction<ResponseHeader, Optional<Value>, R> toResponse)
+            Target target,
+            byte[] content,
+            ReadFreshness freshness,
+            BiFunction<ResponseHeader, Optional<Value>, R> toResponse)
             implements PartitionRequest<R> {
         @Override
         public void describe(RequestContext context) {
@@ -83,8 +99,21 @@ public sealed interface PartitionRequest<R extends Message> {
         public CompletionStage<R> send(PartitionAccess partitions, Call call) {
             describe(call.context());
             return partitions
-                    .read(target.partition(), List.of(content), level, call.deadlineNanos())
-                    .thenApply(response -> response(response, 0));
+                    .read(target.partition(), List.of(content), level(), call.deadlineNanos())
+                    .thenCompose(reply -> Routing.isMisrouted(reply)
+                            ? redirect(partitions, call)
+                            : CompletableFuture.completedFuture(response(reply, 0)));
+        }
+
+        /** Sends the read again after it was {@linkplain Routing#isMisrouted misrouted}. */
+        public CompletionStage<R> redirect(PartitionAccess partitions, Call call) {
+            return target.refresh(call.deadlineNanos())
+                    .thenCompose(newer ->
+                            new Read<>(newer, content, freshness.in(newer.table()), toResponse).send(partitions, call));
+        }
+
+        public ReadLevel level() {
+            return freshness.of(target.partition().partition());
         }
 
         /**
@@ -96,7 +125,7 @@ public sealed interface PartitionRequest<R extends Message> {
                 throw ApiException.of(rejected);
             }
             var values = (GetReply.Found) response;
-            return toResponse.apply(target.header(values.index()), values.value(position));
+            return toResponse.apply(target.header(target.partition(), values.index()), values.value(position));
         }
     }
 
@@ -116,12 +145,7 @@ public sealed interface PartitionRequest<R extends Message> {
         if (response instanceof WriteReply.Unknown unknown) {
             throw ApiException.outcomeUnknown(unknown.message(), call.isExpired());
         }
-        Outcome outcome;
-        try {
-            outcome = Outcome.parseFrom(((WriteReply.Done) response).outcome());
-        } catch (InvalidProtocolBufferException corrupt) {
-            throw new IllegalStateException("an outcome does not decode", corrupt);
-        }
+        Outcome outcome = ((WriteReply.Done) response).decode();
         if (outcome.hasRejected()) {
             throw ApiException.rejectedByReplica(outcome.getRejected());
         }

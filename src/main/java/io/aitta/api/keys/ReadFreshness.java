@@ -8,6 +8,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.RequestHeader;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -17,17 +18,22 @@ import java.util.Map;
  *
  * <p>With SESSION, a replica must have applied the highest log index that the client has seen of the partition. If the
  * client has seen none, any replica may serve the read. Indexes of a dropped table with the same name do not count. If
- * this node does not know the newest table of this name yet, the read is STRONG.
+ * the client has seen a table or a partition that this node does not know yet, the read is STRONG: a lagging replica
+ * would serve keys that have moved on. A child begins with all that its parent had, so the parent's index is not needed.
  */
 public final class ReadFreshness {
-    private static final ReadFreshness STRONG = new ReadFreshness(ReadLevel.STRONG, Map.of());
-    private static final ReadFreshness EVENTUAL = new ReadFreshness(ReadLevel.EVENTUAL, Map.of());
+    private static final ReadFreshness STRONG = new ReadFreshness(ReadLevel.STRONG, Map.of(), null);
+    private static final ReadFreshness EVENTUAL = new ReadFreshness(ReadLevel.EVENTUAL, Map.of(), null);
 
     private final ReadLevel level;
     /** The highest index that the client has seen, by partition. */
     private final Map<Integer, Long> seen;
 
-    private ReadFreshness(ReadLevel level, Map<Integer, Long> seen) {
+    /** Null unless this is a SESSION read. */
+    private final TableRoutes table;
+
+    private ReadFreshness(ReadLevel level, Map<Integer, Long> seen, TableRoutes table) {
+        this.table = table;
         this.level = level;
         this.seen = seen;
     }
@@ -60,8 +66,19 @@ public final class ReadFreshness {
     }
 
     public ReadLevel of(int partition) {
-        Long index = seen.get(partition);
-        return index == null ? level : new ReadLevel.Session(index);
+        if (table == null || level == ReadLevel.STRONG) {
+            return level;
+        }
+        // A replica of a child that has applied nothing still waits for the parent's data.
+        boolean isChild =
+                partition >= table.partitions() || table.parentOf(partition).isPresent();
+        long index = seen.getOrDefault(partition, isChild ? 1L : 0L);
+        return index == 0 ? level : new ReadLevel.Session(index);
+    }
+
+    /** The same requirements for a read that is redirected by newer routes. */
+    public ReadFreshness in(TableRoutes newer) {
+        return table == null ? this : session(seen, newer);
     }
 
     private static ReadFreshness eventual(long maxStalenessMillis) {
@@ -70,7 +87,7 @@ public final class ReadFreshness {
         }
         // The limit is unsigned, so a negative value is effectively unbounded.
         return new ReadFreshness(
-                new ReadLevel.Eventual(maxStalenessMillis < 0 ? Long.MAX_VALUE : maxStalenessMillis), Map.of());
+                new ReadLevel.Eventual(maxStalenessMillis < 0 ? Long.MAX_VALUE : maxStalenessMillis), Map.of(), null);
     }
 
     private static ReadFreshness session(List<Position> positions, TableRoutes table) {
@@ -87,6 +104,11 @@ public final class ReadFreshness {
                 seen.merge(position.getPartition(), index, Math::max);
             }
         }
-        return seen.isEmpty() ? EVENTUAL : new ReadFreshness(ReadLevel.EVENTUAL, seen);
+        return session(seen, table);
+    }
+
+    private static ReadFreshness session(Map<Integer, Long> seen, TableRoutes table) {
+        boolean isBehind = !seen.isEmpty() && Collections.max(seen.keySet()) >= table.partitions();
+        return new ReadFreshness(isBehind ? ReadLevel.STRONG : ReadLevel.EVENTUAL, seen, table);
     }
 }

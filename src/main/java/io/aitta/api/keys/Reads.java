@@ -7,7 +7,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.common.PartitionId;
+import io.aitta.common.KeyHash;
 import io.aitta.kv.Value;
 import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExistsResponse;
@@ -67,13 +67,9 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
         TableRoutes table = routing.now().table(tableName);
         checks.key(key, "key");
         byte[] bytes = key.toByteArray();
-        PartitionId partition = table.idOf(bytes);
         var freshness = ReadFreshness.of(consistency, maxStalenessMillis, header, table);
         return new PartitionRequest.Read<>(
-                new Target(routing, partition, header.getEpoch()),
-                bytes,
-                freshness.of(partition.partition()),
-                toResponse);
+                new Target(routing, table, KeyHash.slotOf(bytes), header.getEpoch()), bytes, freshness, toResponse);
     }
 
     private GetResponse getResponse(ResponseHeader header, Optional<Value> found) {

@@ -47,6 +47,7 @@ public record RequestValidator(LimitSettings limits) {
         return TableSettings.newBuilder()
                 .setDefaultTimeToLiveMillis(table.defaultTimeToLiveMillis())
                 .setMaxValueBytes(maxValueBytes(table))
+                .setSharded(table.isSharded())
                 .build();
     }
 

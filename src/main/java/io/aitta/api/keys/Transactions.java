@@ -5,8 +5,6 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.TextSanitizer;
-import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -15,15 +13,9 @@ import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
 import io.aitta.proto.v1.TransactionResponse;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Map;
 
-/** Checks transactions, whose keys must share a partition. {@code kv.TransactionExecutor} runs them. */
+/** Checks transactions. {@code kv.TransactionExecutor} runs them. */
 public record Transactions(Routing routing, RequestValidator checks) {
-    /** The maximum number of keys in an error, which must fit an HTTP header. */
-    private static final int MAX_KEYS_NAMED = 8;
 
     /**
      * The outcome reported for a FAST transaction without compares. With compares, the result is unknown at
@@ -57,7 +49,8 @@ public record Transactions(Routing routing, RequestValidator checks) {
         return new PartitionRequest.Write<>(
                 new Target(
                         routing,
-                        sharedPartition(keys, table),
+                        table,
+                        routing.slotRule().slotOf(table, keys),
                         request.getHeader().getEpoch()),
                 checks.fitting(Operations.encode(operation, RequestValidator.stamp(request.getHeader(), 0))),
                 checks.acknowledgement(request.getHeader()),
@@ -97,37 +90,5 @@ public record Transactions(Routing routing, RequestValidator checks) {
     private ByteString key(ByteString key, String field) {
         checks.key(key, field + ".key");
         return key;
-    }
-
-    private static PartitionId sharedPartition(List<ByteString> keys, TableRoutes table) {
-        PartitionId first = table.idOf(keys.get(0));
-        for (ByteString key : keys) {
-            if (!table.idOf(key).equals(first)) {
-                throw notTogether(keys, table);
-            }
-        }
-        return first;
-    }
-
-    /**
-     * Returns the error for keys that span partitions. It lists the first key and those outside that key's partition.
-     */
-    private static ApiException notTogether(List<ByteString> keys, TableRoutes table) {
-        PartitionId first = table.idOf(keys.get(0));
-        var apart = new LinkedHashSet<>(keys.subList(0, 1));
-        keys.stream().filter(key -> !table.idOf(key).equals(first)).forEach(apart::add);
-        Map<String, String> metadata = new LinkedHashMap<>();
-        List<String> named = new ArrayList<>();
-        for (ByteString key : apart.stream().limit(MAX_KEYS_NAMED).toList()) {
-            int partition = table.idOf(key).partition();
-            metadata.put("key_" + named.size(), TextSanitizer.escaped(key));
-            metadata.put("partition_" + named.size(), Integer.toString(partition));
-            named.add("'" + TextSanitizer.escaped(key) + "' is in partition " + partition);
-        }
-        int more = apart.size() - named.size();
-        String message = "the keys of a transaction must belong to one partition, as keys with the same {tag} do: "
-                + named.get(0) + ", but " + String.join(", ", named.subList(1, named.size()))
-                + (more == 0 ? "" : " and " + more + " more");
-        return ApiException.of(ErrorReason.CROSS_PARTITION, message).with(metadata);
     }
 }

@@ -6,7 +6,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.common.PartitionId;
+import io.aitta.api.SlotRule;
 import io.aitta.kv.Operations;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
@@ -139,7 +139,7 @@ public record Writes(Routing routing, RequestValidator checks) {
     private final class Key {
         final TableRoutes table;
         private final SessionStamp stamp;
-        private final PartitionId partition;
+        private final int slot;
         private final RequestHeader header;
 
         /** @throws ApiException if the key, its table or the header is invalid */
@@ -147,14 +147,14 @@ public record Writes(Routing routing, RequestValidator checks) {
             table = checks.writable(tableName, header, routing.now());
             checks.key(key, "key");
             stamp = RequestValidator.stamp(header, 0);
-            partition = table.idOf(key);
+            slot = SlotRule.slotOf(key);
             this.header = header;
         }
 
         <R extends Message> PartitionRequest.Write<R> write(
                 Operation.Builder operation, Outcome onlyOrdered, BiFunction<ResponseHeader, Outcome, R> toResponse) {
             return new PartitionRequest.Write<>(
-                    new Target(routing, partition, header.getEpoch()),
+                    new Target(routing, table, slot, header.getEpoch()),
                     checks.fitting(Operations.encode(operation.setTable(checks.settings(table)), stamp)),
                     checks.acknowledgement(header),
                     onlyOrdered,

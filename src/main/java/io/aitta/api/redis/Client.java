@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.RoutingTable;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Keys;
@@ -24,8 +25,8 @@ final class Client {
 
     private static final int WATCHED_OVERHEAD_BYTES = 160;
 
-    /** A key that the client watches with WATCH. */
-    record Watched(PartitionId partition, ByteString key) {}
+    /** A key that the client watches with WATCH. The first partition identifies its table. */
+    record Watched(PartitionId table, ByteString key) {}
 
     final long id;
     final String address;
@@ -45,6 +46,12 @@ final class Client {
     ReadLevel readLevel = ReadLevel.STRONG;
     /** Whether the client has sent a command that only Redis Cluster clients use. It can then follow MOVED replies. */
     boolean followsRedirects;
+
+    /**
+     * The routes for planning commands; null for the newest. They stay the same while steps are queued, so that all steps
+     * on a key share a {@link PartitionQueue}, even if its partition is split.
+     */
+    RoutingTable routes;
 
     boolean isClosing;
     /** Accounts for the reply data that the running {@link Plan.Alone} collects. Any thread may add to it. */

@@ -1,7 +1,11 @@
 package io.aitta.api.redis;
 
+import java.util.concurrent.ThreadLocalRandom;
+import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import io.aitta.common.PartitionId;
+import io.aitta.api.SlotRule;
+import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommand.Access;
 import io.aitta.kv.redis.Keys;
@@ -12,20 +16,20 @@ import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.TableSettings;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.OptionalInt;
 import java.util.function.Function;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 
 /**
- * Plans a {@link DataCommand} from its registration alone: splits it by partition, fetches the remaining parts of a
+ * Plans a {@link DataCommand} from its registration alone: divides it if it cannot be atomic, fetches the remaining parts of a
  * large reply, and merges the replies. Each instance serves one request.
  */
 final class CommandPlanner {
     /** The maximum number of keys in a step, so that its changes fit into one log entry. */
     private static final int MAX_KEYS_TOGETHER = 16_384;
+
+    /** One operation can read this many keys, whatever their values. */
+    private static final int MAX_KEYS_ALWAYS_READ = SizeLimits.OPERATION_READS / SizeLimits.OUTCOME;
 
     private final Request request;
     private final DataCommand command;
@@ -33,6 +37,9 @@ final class CommandPlanner {
     private final RedisCommand whole;
 
     private final List<RedisReply> parts = new ArrayList<>(1);
+    /** The slot of the keys, if the command is one step. */
+    private int slot;
+
     private long replyBytes;
     private long replyItems;
 
@@ -81,7 +88,7 @@ final class CommandPlanner {
     }
 
     /**
-     * Returns the step that reads one part of a single-key command's reply.
+     * Returns the step that reads one part of the reply.
      *
      * @param cursor the {@code next} of the previous part; null for the first one
      * @param maxItems 0 for as many as fit
@@ -91,84 +98,60 @@ final class CommandPlanner {
         if (cursor != null) {
             part.setCursor(cursor);
         }
-        return step(partitionOf(command.keyPositions(whole).get(0)), part.build());
+        return step(slot == SlotRule.SEVERAL ? slot : slotAt(command.keyPositions(whole).get(0)), part.build());
     }
 
     List<Step> steps() {
         if (command.keys() == Keys.TABLE) {
-            var routes = request.table();
-            return IntStream.range(0, routes.partitions())
-                    .mapToObj(partition -> step(routes.id(partition), whole))
-                    .toList();
+            return Step.forPartitions(request.table(), SlotRange.ALL, requestOf(whole));
         }
         var positions = command.keyPositions(whole);
-        return switch (command.split()) {
-            case NEVER -> List.of(together(positions));
-            case BY_KEY -> byKey(positions);
-            case BY_PARTITION -> byPartition(positions);
-        };
-    }
-
-    private Step together(List<Integer> positions) {
-        var partition = positions.isEmpty() ? request.table().id(0) : partitionOf(positions.get(0));
-        for (int position : positions) {
-            if (!partitionOf(position).equals(partition)) {
-                throw Request.crossSlot();
-            }
+        var keys = Lists.transform(positions, whole::getArguments);
+        if (command.split() == DataCommand.Split.NEVER) {
+            slot = request.slotOf(keys);
+            Request.requireFitting(whole);
+            return List.of(step(slot, whole));
         }
-        Request.requireFitting(whole);
-        return step(partition, whole);
+        var shared = keys.size() <= MAX_KEYS_TOGETHER && Request.fits(whole)
+                ? request.services.routing().slotRule().find(request.table(), keys)
+                : OptionalInt.empty();
+        if (shared.isEmpty()) {
+            return byKey();
+        }
+        slot = shared.getAsInt();
+        var step = step(slot, whole);
+        step.fallback = keys.size() > MAX_KEYS_ALWAYS_READ ? this::byKey : null;
+        return List.of(step);
     }
 
-    private List<Step> byKey(List<Integer> positions) {
-        return positions.stream()
-                .map(position -> step(partitionOf(position), restrictedTo(List.of(position))))
+    /** A step for each key, with the arguments that follow it. */
+    List<Step> byKey() {
+        var arguments = whole.getArgumentsList();
+        return command.keyPositions(whole).stream()
+                .map(key -> step(
+                        slotAt(key),
+                        command.with(arguments.subList(key, key + command.keys().step()))))
                 .toList();
     }
 
-    private List<Step> byPartition(List<Integer> positions) {
-        var steps = new ArrayList<Step>();
-        positions.stream()
-                .collect(Collectors.groupingBy(this::partitionOf, LinkedHashMap::new, Collectors.toList()))
-                .forEach((partition, own) -> {
-                    var together = restrictedTo(own);
-                    if (own.size() <= MAX_KEYS_TOGETHER && Request.fits(together)) {
-                        steps.add(step(partition, together));
-                    } else {
-                        steps.addAll(byKey(own));
-                    }
-                });
-        return steps;
+    private int slotAt(int keyPosition) {
+        return SlotRule.slotOf(whole.getArguments(keyPosition));
     }
 
-    /** The command with only the keys at these positions, each with the arguments that follow it. */
-    private RedisCommand restrictedTo(List<Integer> positions) {
-        var arguments = new ArrayList<ByteString>();
-        for (int position : positions) {
-            arguments.addAll(whole.getArgumentsList()
-                    .subList(position, position + command.keys().step()));
-        }
-        return command.with(arguments);
-    }
-
-    private PartitionId partitionOf(int keyPosition) {
-        return request.table().idOf(request.raw(keyPosition));
-    }
-
-    private Step step(PartitionId partition, RedisCommand part) {
+    private RedisRequest requestOf(RedisCommand part) {
         int seed = command.access() == Access.READ ? ThreadLocalRandom.current().nextInt() : 0;
-        var sent = RedisRequest.newBuilder()
-                .setSeed(seed)
-                .addCommands(part)
-                .setTable(table)
-                .build();
+        return RedisRequest.newBuilder().setSeed(seed).addCommands(part).setTable(table).build();
+    }
+
+    private Step step(int keySlot, RedisCommand part) {
+        var sent = requestOf(part);
         if (!command.isRead()) {
-            return new Step(partition, sent, null);
+            return new Step(request.table(), keySlot, sent, null);
         }
         var read = GetOperation.newBuilder().setRedis(sent);
-        if (command.access() == Access.READ_VALUE) {
+        if (command.access() == Access.READ_VALUE && (command.keys() == Keys.ONE || part.getArgumentsCount() == 2)) {
             read.setKey(part.getArguments(command.keys().first()));
         }
-        return new Step(partition, sent, read.build());
+        return new Step(request.table(), keySlot, sent, read.build());
     }
 }

@@ -315,14 +315,16 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private boolean mayBegin(Request request) {
             boolean alone = dispatch.isAlone(request);
+            var routes = services.routing().now();
             // Exclusive commands can have large replies that the window cannot estimate, so each reply is written
             // before the next is built.
-            isWaiting = alone && !runs.isEmpty();
+            isWaiting = alone && !runs.isEmpty() || routes != client.routes && !queues.isEmpty();
             if (isWaiting) {
                 return false;
             }
             if (admission.tryEnter()) {
                 isAlone = alone;
+                client.routes = routes;
                 return true;
             }
             scheduleOnce(CAPACITY, PAUSE);

@@ -11,10 +11,7 @@ import java.util.List;
  */
 final class PartitionQueue {
     private static final int MAX_WRITES = 512;
-    /**
-     * A group with this many reads accepts no more commands. The limit is lower than for writes, because all values
-     * read by a group are in memory at once.
-     */
+    /** Lower than for writes, because all values read by a group are in memory at once. */
     private static final int MAX_READS = 32;
 
     /** Follow-up steps of commands whose first steps have completed. */
@@ -51,16 +48,11 @@ final class PartitionQueue {
         }
     }
 
-    /** The keys of one command are read at one point in time, unless there are more than {@link #MAX_READS}. */
     private static boolean hasCapacity(List<Step> group, Step next) {
-        if (!next.isRead()) {
-            return group.size() < MAX_WRITES;
+        if (!group.isEmpty() && group.get(group.size() - 1).endsGroup()) {
+            return false;
         }
-        if (group.size() < MAX_READS) {
-            return true;
-        }
-        // The last command may overfill the group, up to MAX_READS reads of its own.
-        return group.get(group.size() - 1).run == next.run && group.get(group.size() - MAX_READS).run != next.run;
+        return group.size() < (next.isRead() ? MAX_READS : MAX_WRITES);
     }
 
     void groupIsDone() {

@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
-import io.aitta.api.ApiException;
 import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -20,11 +20,11 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
         Plan next() {
             var replies = new ArrayList<RedisReply>(steps.size());
             for (Step step : steps) {
-                if (step.error != null
-                        && !step.error.isOutcomeUnknown()
-                        && steps.stream().anyMatch(Step::mayHaveWritten)) {
-                    throw Errors.of(
-                            ApiException.outcomeUnknown("a part of it has failed: " + step.error.message(), false));
+                if (step.fallback != null && step.isRejectedWith(ErrorReason.REQUEST_TOO_LARGE)) {
+                    return new Keyed(step.fallback.get(), then);
+                }
+                if (step.error != null) {
+                    throw Errors.of(step.errorAmong(steps));
                 }
                 replies.add(step.reply());
             }

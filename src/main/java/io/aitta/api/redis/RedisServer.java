@@ -94,7 +94,7 @@ public final class RedisServer {
     public static CompletionStage<RedisServer> open(
             ActorSystem<?> system, String host, RedisSettings settings, PortSecurity protection, NodeServices node) {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
-        var runner = new StepRunner(node.partitions(), (pause, work) -> system.scheduler()
+        var runner = new StepRunner(node.partitions(), node.routing(), (pause, work) -> system.scheduler()
                 .scheduleOnce(pause, work, system.executionContext()));
         var services = new Services(node, new Permissions(protection), clients, new Cursors(), runner);
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));

@@ -1,9 +1,11 @@
 package io.aitta.api.redis;
 
 import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
+import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Arguments;
@@ -56,9 +58,13 @@ final class Request extends Arguments {
      */
     TableRoutes table() {
         if (table == null) {
-            table = services.table(client.table);
+            table = routes().table(client.table);
         }
         return table;
+    }
+
+    RoutingTable routes() {
+        return client.routes == null ? services.routing().now() : client.routes;
     }
 
     TableSettings tableSettings() {
@@ -68,12 +74,18 @@ final class Request extends Arguments {
                 .setMaxKeyBytes(limits.keyBytes())
                 .setMaxValueBytes(table().maxValueBytes(limits.valueBytes()))
                 .setMaxNameBytes(limits.valueBytes())
+                .setSharded(table().isSharded())
                 .setIsDefault(client.table.equals(Client.DEFAULT_TABLE))
                 .build();
     }
 
+    /** The slot of an atomic request. Throws CROSSSLOT if the table does not allow them together. */
+    int slotOf(List<ByteString> keys) {
+        return services.routing().slotRule().find(table(), keys).orElseThrow(Request::crossSlot);
+    }
+
     static RedisException crossSlot() {
-        return new RedisException("CROSSSLOT Keys in request don't hash to the same slot");
+        return new RedisException(ErrorReason.CROSS_SLOT, "CROSSSLOT Keys in request don't hash to the same slot");
     }
 
     /**

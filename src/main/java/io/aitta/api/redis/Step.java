@@ -1,16 +1,31 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
+import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.SlotRanges;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
+import java.util.function.Supplier;
 
 /** The part of a command in one partition. It completes with either an outcome or an error. */
 final class Step {
+    /** The routes by which the step was planned. */
+    final TableRoutes table;
+
     final PartitionId partition;
+    /** The slot of the keys: see {@link io.aitta.api.SlotRule}. */
+    private final int slot;
+    /** The slots that the partition must own, if the step is for all its keys; otherwise null. */
+    private SlotRange allSlots;
+
     final RedisRequest request;
 
     /** Null if the step writes. */
@@ -27,10 +42,82 @@ final class Step {
     /** Whether it was sent at least once with an unknown outcome. */
     boolean isPerhapsDone;
 
-    Step(PartitionId partition, RedisRequest request, GetOperation read) {
-        this.partition = partition;
+    /** Smaller steps that do the same if this one exceeds the limits of an operation; null if there are none. */
+    Supplier<List<Step>> fallback;
+
+    Step(TableRoutes table, int slot, RedisRequest request, GetOperation read) {
+        this.table = table;
+        this.slot = slot;
+        this.partition = table.idOfSlot(slot);
         this.request = request;
         this.read = read;
+    }
+
+    /** A write to all keys of each partition in a range of slots. */
+    static List<Step> forPartitions(TableRoutes table, SlotRange slots, RedisRequest request) {
+        return table.partitionsIn(slots)
+                .mapToObj(table::slotsOf)
+                .map(owned -> {
+                    var step = new Step(table, owned.first(), request, null);
+                    step.allSlots = owned;
+                    return step;
+                })
+                .toList();
+    }
+
+    Operation.Builder operation() {
+        var operation = Operation.newBuilder().setRedis(request);
+        return allSlots == null ? operation : operation.setSlots(SlotRanges.encode(allSlots));
+    }
+
+    /** Whether the step may be rejected and repeated in parts, which later steps of its group would overtake. */
+    boolean endsGroup() {
+        return allSlots != null || fallback != null;
+    }
+
+    boolean isRejectedWith(ErrorReason reason) {
+        return error != null
+                ? error.reason() == reason
+                : outcome.getRejected().getReason() == reason
+                        || outcome.getRedis().getReason() == reason;
+    }
+
+    /**
+     * The steps that replace this misrouted one; none if it has to fail. They are new writes: a partition looks for
+     * duplicates before it checks keys, so no earlier attempt was applied. It checks {@link #allSlots} first, though.
+     */
+    List<Step> redirected(TableRoutes newer) {
+        try {
+            if (allSlots != null && isPerhapsDone) {
+                throw ApiException.outcomeUnknown("the partition was split after a response was lost", false);
+            }
+            var parts = allSlots == null
+                    ? List.of(new Step(newer, slot, request, read))
+                    : forPartitions(newer, allSlots, request);
+            parts.forEach(part -> part.run = run);
+            return parts;
+        } catch (ApiException failure) {
+            error = failure;
+            return List.of();
+        }
+    }
+
+    /** Takes the result of the {@link #redirected} steps: that of the first one that failed, or else of the last. */
+    void completeFrom(List<Step> parts) {
+        for (Step part : parts) {
+            outcome = part.outcome;
+            error = part.errorAmong(parts);
+            if (error != null || outcome.hasRejected()) {
+                return;
+            }
+        }
+    }
+
+    /** This step's error, or null. It is not a rejection of the command if another of its steps may have written. */
+    ApiException errorAmong(List<Step> steps) {
+        return error != null && !error.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten)
+                ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
+                : error;
     }
 
     boolean isRead() {

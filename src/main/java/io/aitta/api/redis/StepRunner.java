@@ -2,8 +2,8 @@ package io.aitta.api.redis;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.ApiException;
+import io.aitta.api.Routing;
 import io.aitta.common.Backoff;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
@@ -13,21 +13,23 @@ import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
-import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 
 /**
  * Runs the steps of one partition, in groups of only reads or only writes. Redis clients do not expect to retry
  * commands after a transient error, so this class retries until the deadline. A write that is sent twice is applied
- * once ({@link WriteSequencer}). Thread-safe.
+ * once ({@link WriteSequencer}). After a split, a group is done only when its misrouted steps are done in their new
+ * partitions, so the next group cannot overtake them. Thread-safe.
  */
 final class StepRunner {
     private static final Set<ErrorReason> RETRYABLE = Set.of(
@@ -48,11 +50,13 @@ final class StepRunner {
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
 
     private final PartitionAccess partitions;
+    private final Routing routing;
     private final WriteSequencer stamps;
     private final BiConsumer<Duration, Runnable> later;
 
     /** @param later runs a task after a delay */
-    StepRunner(PartitionAccess partitions, BiConsumer<Duration, Runnable> later) {
+    StepRunner(PartitionAccess partitions, Routing routing, BiConsumer<Duration, Runnable> later) {
+        this.routing = routing;
         this.partitions = partitions;
         this.stamps = new WriteSequencer(partitions::nowMillis);
         this.later = later;
@@ -68,7 +72,39 @@ final class StepRunner {
     CompletableFuture<Void> run(List<Step> steps, ReadLevel level, long deadlineNanos) {
         var group = steps.get(0).isRead() ? new Reads(steps, level, deadlineNanos) : new Writes(steps, deadlineNanos);
         group.send();
-        return group.done;
+        return group.done.thenCompose(done -> {
+            var misrouted = new ArrayList<Step>(0);
+            for (Step step : steps) {
+                if (step.isRejectedWith(ErrorReason.WRONG_PARTITION)) {
+                    misrouted.add(step);
+                }
+            }
+            return misrouted.isEmpty() ? group.done : redirect(misrouted, level, deadlineNanos);
+        });
+    }
+
+    /** As {@link #run}, for the steps of any partitions. */
+    CompletableFuture<Void> runAll(List<Step> steps, ReadLevel level, long deadlineNanos) {
+        return CompletableFuture.allOf(
+                steps.stream().collect(Collectors.groupingBy(step -> step.partition)).values().stream()
+                        .map(group -> run(group, level, deadlineNanos))
+                        .toArray(CompletableFuture[]::new));
+    }
+
+    private CompletableFuture<Void> redirect(List<Step> steps, ReadLevel level, long deadlineNanos) {
+        return routing.refresh(steps.get(0).table, deadlineNanos)
+                .thenCompose(newer -> {
+                    var parts = new LinkedHashMap<Step, List<Step>>();
+                    steps.forEach(step -> parts.put(step, step.redirected(newer)));
+                    return runAll(parts.values().stream().flatMap(List::stream).toList(), level, deadlineNanos)
+                            .thenRun(() -> parts.forEach(Step::completeFrom));
+                })
+                .exceptionally(failure -> {
+                    var error = ApiException.of(failure);
+                    steps.forEach(step -> step.error =
+                            step.isPerhapsDone ? ApiException.outcomeUnknown(error.message(), false) : error);
+                    return null;
+                });
     }
 
     /** A group of steps that are sent, and retried, together. */
@@ -195,7 +231,7 @@ final class StepRunner {
                 encoded.add(
                         isInquiring
                                 ? Operations.marker(INQUIRY, stamp)
-                                : Operations.encode(Operation.newBuilder().setRedis(steps.get(i).request), stamp));
+                                : Operations.encode(steps.get(i).operation(), stamp));
             }
             return encoded;
         }
@@ -345,7 +381,7 @@ final class StepRunner {
                 step.isPerhapsDone = true;
                 step.error = unknown(unknown.message());
             } else {
-                step.outcome = outcome((WriteReply.Done) response);
+                step.outcome = ((WriteReply.Done) response).decode();
                 if (RETRYABLE.contains(step.outcome.getRejected().getReason()) || isForgotten(step)) {
                     step.error = notDone(step, ApiException.rejectedByReplica(step.outcome.getRejected()));
                 }
@@ -359,14 +395,6 @@ final class StepRunner {
 
         private ApiException unknown(String message) {
             return ApiException.outcomeUnknown(message, System.nanoTime() - deadlineNanos >= 0);
-        }
-
-        private static Outcome outcome(WriteReply.Done response) {
-            try {
-                return Outcome.parseFrom(response.outcome());
-            } catch (InvalidProtocolBufferException corrupt) {
-                throw new IllegalStateException("an outcome does not decode", corrupt);
-            }
         }
     }
 }

@@ -1,7 +1,9 @@
 package io.aitta.api.redis;
 
+import com.google.protobuf.ByteString;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.SlotRule;
 import io.aitta.api.redis.Client.Watched;
-import io.aitta.common.PartitionId;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
@@ -12,11 +14,8 @@ import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.WatchedKey;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 
 /**
  * MULTI, EXEC and WATCH. The queued commands run as one operation on a single partition's primary, and their effects
@@ -45,19 +44,15 @@ final class TransactionCommands {
 
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
     static Plan watch(Request request) {
-        var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1))
-                .steps().stream()
-                        .collect(
-                                Collectors.groupingBy(step -> step.partition, LinkedHashMap::new, Collectors.toList()));
-        return new Plan.Alone(() -> CompletableFuture.allOf(reads.values().stream()
-                        .map(steps ->
-                                request.services.runner().run(steps, ReadLevel.STRONG, request.services.deadline()))
-                        .toArray(CompletableFuture[]::new))
+        var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1)).byKey();
+        return new Plan.Alone(() -> request.services
+                .runner()
+                .runAll(reads, ReadLevel.STRONG, request.services.deadline())
                 .thenApply(done -> {
-                    reads.values().stream().flatMap(List::stream).forEach(step -> {
+                    reads.forEach(step -> {
                         var key = step.request.getCommands(0).getArguments(1);
                         long version = step.reply().getElements(0).getInteger();
-                        request.client.watch(new Watched(step.partition, key), version);
+                        request.client.watch(new Watched(step.table.id(0), key), version);
                     });
                     return Reply.OK;
                 }));
@@ -77,7 +72,7 @@ final class TransactionCommands {
         String table = client.table;
         Principal caller = client.caller;
         try {
-            var transaction = new Transaction(commands, watched);
+            var transaction = new Transaction(request, commands, watched);
             String chosen = client.table;
             Principal known = client.caller;
             return transaction.plan(() -> {
@@ -101,22 +96,33 @@ final class TransactionCommands {
         private final List<Plan> parts = new ArrayList<>();
 
         private final RedisRequest.Builder operation = RedisRequest.newBuilder().setTransaction(true);
-        /** The partition of all keys; null until the first key is known. */
-        private PartitionId partition;
+        private final List<ByteString> keys = new ArrayList<>();
+        private final SlotRule slotRule;
+        /** The table of all keys; null until the first one is known. */
+        private TableRoutes table;
 
-        Transaction(List<Request> commands, Map<Watched, Long> watched) {
+        Transaction(Request exec, List<Request> commands, Map<Watched, Long> watched) {
+            slotRule = exec.services.routing().slotRule();
+            commands.forEach(command -> parts.add(part(command)));
             watched.forEach((key, version) -> {
-                isIn(key.partition());
+                isIn(exec.routes().table(key.table().table()));
+                if (!table.id(0).equals(key.table())) {
+                    throw Request.crossSlot();
+                }
+                keys.add(key.key());
                 operation.addWatched(WatchedKey.newBuilder().setKey(key.key()).setVersion(version));
             });
-            commands.forEach(command -> parts.add(part(command)));
         }
 
-        private void isIn(PartitionId keyPartition) {
-            if (partition != null && !partition.equals(keyPartition)) {
+        private void isIn(TableRoutes other) {
+            if (table != null && !table.id(0).equals(other.id(0))) {
                 throw Request.crossSlot();
             }
-            partition = keyPartition;
+            table = other;
+        }
+
+        private int slot() {
+            return slotRule.find(table, keys).orElseThrow(Request::crossSlot);
         }
 
         private Plan part(Request command) {
@@ -134,8 +140,9 @@ final class TransactionCommands {
             if (!(plan instanceof Plan.Keyed keyed) || command.command.keys() == Keys.TABLE) {
                 return Reply.error("ERR '" + command.command.name() + "' is not possible within a transaction");
             }
+            command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
             for (Step step : keyed.steps()) {
-                isIn(step.partition);
+                isIn(step.table);
                 operation.setTable(step.request.getTable()).addAllCommands(step.request.getCommandsList());
             }
             return keyed;
@@ -145,7 +152,7 @@ final class TransactionCommands {
         Plan plan(Runnable succeeded) {
             var request = operation.build();
             Request.requireFitting(request);
-            var steps = partition == null ? List.<Step>of() : List.of(new Step(partition, request, null));
+            var steps = table == null ? List.<Step>of() : List.of(new Step(table, slot(), request, null));
             return new Plan.Keyed(steps, replies -> {
                 var all = replies.isEmpty() ? Replies.array().build() : replies.get(0);
                 if (all.getKind() == RedisReply.Kind.NIL_ARRAY) {
@@ -176,7 +183,7 @@ final class TransactionCommands {
                 ofSteps.forEach(Step::requireNoError);
                 return plan.then().apply(ofSteps) instanceof Reply reply
                         ? reply
-                        : Reply.error("ERR the hash is too large to be read within a transaction");
+                        : Reply.error("ERR the reply is too large to be read within a transaction");
             } catch (RuntimeException failure) {
                 return error(failure);
             }

@@ -48,7 +48,7 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
         ResolvedRange part = ResolvedRange.of(request.getRange(), table, checks.limits());
         if (part.tag() != null) {
             return new TaggedKeys(partitions, table.id(part.first()), part, call)
-                    .remove(checks.acknowledgement(request.getHeader()))
+                    .remove(() -> new MultiWrite(routing, table), checks.acknowledgement(request.getHeader()))
                     .thenApply(position -> DeleteRangeResponse.newBuilder()
                             .setHeader(routing.now().header(List.of(position)))
                             .build());
@@ -123,9 +123,9 @@ public record RangeService(PartitionAccess partitions, Routing routing, RequestV
     private CompletionStage<ResponseHeader> remove(
             KeySpan span, TableRoutes table, int first, int last, RequestHeader header, Call call) {
         var acknowledgement = checks.acknowledgement(header);
-        var writes = new MultiWrite();
+        var writes = new MultiWrite(routing, table);
         for (int partition = first; partition <= last; partition++) {
-            writes.add(table.id(partition), Operations.deleteRange(span, RequestValidator.stamp(header, partition)));
+            writes.addForPartition(partition, slots -> Operations.deleteRange(span, RequestValidator.stamp(header, 0)));
         }
         return writes.run(partitions, acknowledgement, call).thenApply(done -> {
             checkRemoved(done.responses(), table, first, call);

@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The keys in a range that share a hash tag. They are not contiguous in key order, so they are found by paging through
@@ -110,15 +111,15 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRan
      *
      * @return the partition's log index; fails with an {@link ApiException}
      */
-    CompletionStage<Position> remove(Acknowledgement acknowledgement) {
+    CompletionStage<Position> remove(Supplier<MultiWrite> newWrites, Acknowledgement acknowledgement) {
         var removal = new Removal();
         return visit(ReadLevel.STRONG, true, rows -> {
-                    var writes = new MultiWrite();
+                    var writes = newWrites.get();
                     for (Row row : rows) {
                         var unchanged = Condition.newBuilder()
                                 .setVersion(row.value().version())
                                 .build();
-                        writes.add(partition, Operations.delete(row.key(), unchanged, false, null));
+                        writes.add(row.key(), Operations.delete(row.key(), unchanged, false, null));
                     }
                     return writes.run(partitions, acknowledgement, call).thenAccept(removal::take);
                 })

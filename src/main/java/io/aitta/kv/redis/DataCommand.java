@@ -25,16 +25,14 @@ public final class DataCommand {
     }
 
     /**
-     * How a command with keys in several partitions is divided. Each key takes the arguments up to the next key with
+     * How a command is divided if it cannot be atomic. Each key takes the arguments up to the next key with
      * it. The replies are merged: see {@link Replies#merge}.
      */
     public enum Split {
-        /** Its keys must share a partition. */
+        /** It is rejected instead. */
         NEVER,
         /** One command for each key, in order. */
-        BY_KEY,
-        /** One command for each partition, if that fits into a log entry; otherwise one for each key. */
-        BY_PARTITION
+        BY_KEY
     }
 
     /**

@@ -48,8 +48,9 @@ public final class RedisException extends RuntimeException {
             case VALUE_TOO_LARGE -> "ERR string exceeds maximum allowed size (" + message + ")";
             // Redis Cluster clients retry these errors.
             case NO_QUORUM, NO_PRIMARY, STOPPING, DISK_STALLED, PARTITION_NOT_FOUND -> "CLUSTERDOWN " + message;
-            case OVERLOADED, SESSION_FULL, QUOTA_EXCEEDED, TOO_STALE -> "TRYAGAIN " + message;
+            case OVERLOADED, SESSION_FULL, QUOTA_EXCEEDED, TOO_STALE, WRONG_PARTITION -> "TRYAGAIN " + message;
             case DISK_FULL -> "OOM " + message;
+            case CROSS_SLOT -> "CROSSSLOT " + message;
             case NO_TOKEN -> "NOAUTH Authentication required.";
             case UNKNOWN_TOKEN -> "WRONGPASS invalid username-password pair or user is disabled.";
             case PERMISSION_DENIED -> "NOPERM " + message;

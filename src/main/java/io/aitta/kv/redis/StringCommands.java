@@ -6,6 +6,7 @@ import static io.aitta.kv.redis.DataCommand.Access.READ_VALUE;
 import static io.aitta.kv.redis.DataCommand.Access.SHRINK;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.Strings;
@@ -34,7 +35,7 @@ final class StringCommands {
         registry.add("incrby", 3, GROW, Keys.ONE, call -> increment(call, call.integer(2)));
         registry.add("incrbyfloat", 3, GROW, Keys.ONE, StringCommands::incrementByDecimal);
         registry.add("mget", -2, READ_VALUE, Keys.ALL, Split.BY_KEY, StringCommands::getMany);
-        registry.add("mset", -3, GROW, Keys.PAIRS, Split.BY_PARTITION, StringCommands::setMany);
+        registry.add("mset", -3, GROW, Keys.PAIRS, Split.BY_KEY, StringCommands::setMany);
         registry.add("msetnx", -3, GROW, Keys.PAIRS, StringCommands::setManyIfMissing);
         registry.add("psetex", 4, GROW, Keys.ONE, call -> setWithTime(call, 1));
         registry.add("set", -3, GROW, Keys.ONE, StringCommands::set);
@@ -51,12 +52,21 @@ final class StringCommands {
         return keys -> Replies.bulkOrNil(Strings.get(keys, call.bytes(1)));
     }
 
+    /** Large values are returned in parts, whose cursor is the position of the next key. */
     static Action getMany(Invocation call) {
+        int first = call.cursor() == null ? 1 : Integer.parseInt(call.cursor().toStringUtf8());
         return keys -> {
             var values = Replies.array();
-            for (var key : call.from(1)) {
-                var string = keys.get(key).filter(stored -> stored.getFields() == 0);
-                values.addElements(Replies.bulkOrNil(string.map(StoredValue::getValue)));
+            long bytes = 0;
+            for (int i = first; i < call.size(); i++) {
+                var string = keys.get(call.bytes(i)).filter(stored -> stored.getFields() == 0);
+                var value = Replies.bulkOrNil(string.map(StoredValue::getValue));
+                bytes += value.getSerializedSize();
+                if (bytes > SizeLimits.OUTCOME && i > first) {
+                    return values.setNext(ByteString.copyFromUtf8(Integer.toString(i)))
+                            .build();
+                }
+                values.addElements(value);
             }
             return values.build();
         };

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
@@ -9,6 +10,7 @@ import io.aitta.kv.Value;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
@@ -63,6 +65,14 @@ public interface PartitionAccess {
         record Done(byte[] outcome, long index, WriteStages stages) implements WriteReply {
             public Done(byte[] outcome, long index) {
                 this(outcome, index, null);
+            }
+
+            public Outcome decode() {
+                try {
+                    return Outcome.parseFrom(outcome);
+                } catch (InvalidProtocolBufferException corrupt) {
+                    throw new IllegalStateException("an outcome does not decode", corrupt);
+                }
             }
         }
 

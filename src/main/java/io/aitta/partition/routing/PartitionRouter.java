@@ -438,9 +438,9 @@ public final class PartitionRouter implements PartitionAccess {
         if (request instanceof PendingRequest.KeyRead merged
                 && !merged.members.isEmpty()
                 && response instanceof Rejection rejection
-                && rejection.reason() == ErrorReason.NO_PRIMARY
+                && (rejection.reason() == ErrorReason.NO_PRIMARY || rejection.reason() == ErrorReason.WRONG_PARTITION)
                 && merged.deadlineNanos - nowNanos() > 0) {
-            // The cause may be one unreadable value, which must not fail the reads of other clients.
+            // The cause may be one unreadable or misrouted key, which must not fail the reads of other clients.
             waiting.remove(range.request());
             merged.releaseWindow();
             merged.members.forEach(this::sendKeyRead);

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.rpc.ErrorInfo;
 import io.aitta.api.OpenServer;
-import io.aitta.common.NewTables;
+import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.Acknowledgement;
 import io.aitta.proto.v1.Compare;
 import io.aitta.proto.v1.Condition;
@@ -130,28 +130,28 @@ class TransactionTest {
     }
 
     @Test
-    void keys_of_different_partitions_are_rejected_by_name() {
-        int ofA = NewTables.partitionOf("a".getBytes(), 16);
-        int ofB = NewTables.partitionOf("b\n'".getBytes(), 16);
+    void keys_of_different_slots_are_rejected_by_name() {
+        int ofA = KeyHash.slotOf("a".getBytes());
+        int ofB = KeyHash.slotOf("b\n'".getBytes());
         assertThat(ofA).isNotEqualTo(ofB);
         var rejection = rejected(() -> kv.transaction(transaction()
                         .addCompares(compare("a", hasValue("1")))
                         .addThenOperations(ofSet("b\n'", "v"))
                         .addThenOperations(ofGet("b\n'"))
                         .build()))
-                .with(Code.INVALID_ARGUMENT, "CROSS_PARTITION")
-                .saying("'a' is in partition " + ofA, "'b\\x0a\\x27' is in partition " + ofB);
+                .with(Code.INVALID_ARGUMENT, "CROSS_SLOT")
+                .saying("'a' is in slot " + ofA, "'b\\x0a\\x27' is in slot " + ofB);
         assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())
                 .hasSize(5)
                 .containsKey("request_id")
                 .containsAllEntriesOf(Map.of(
                         "key_0",
                         "a",
-                        "partition_0",
+                        "slot_0",
                         Integer.toString(ofA),
                         "key_1",
                         "b\\x0a\\x27",
-                        "partition_1",
+                        "slot_1",
                         Integer.toString(ofB)));
         assertThat(open.partitions.writes).isEmpty();
     }
@@ -163,7 +163,7 @@ class TransactionTest {
             request.addThenOperations(ofGet(i + "x".repeat(1_000)));
         }
         var rejection = rejected(() -> kv.transaction(request.build()))
-                .with(Code.INVALID_ARGUMENT, "CROSS_PARTITION")
+                .with(Code.INVALID_ARGUMENT, "CROSS_SLOT")
                 .saying("more");
         assertThat(rejection.failure().getStatus().getDescription()).hasSizeLessThan(1_000);
         assertThat(OpenServer.detail(rejection.failure(), ErrorInfo.class).getMetadataMap())

@@ -52,7 +52,7 @@ class RangeTest {
     }
 
     @Test
-    void a_removal_goes_to_every_partition_under_one_sequence_and_an_item_each() {
+    void a_removal_goes_to_every_partition_with_the_same_stamp() {
         var response = kv.deleteRange(removal("a/")
                 .setHeader(RequestHeader.newBuilder()
                         .setSession(Session.newBuilder()
@@ -69,8 +69,7 @@ class RangeTest {
             assertThat(write.operation().getDeleteRange().getTo().toStringUtf8())
                     .isEqualTo("a0");
             assertThat(write.operation().getSession().getSequence()).isEqualTo(9);
-            assertThat(write.operation().getSession().getItem())
-                    .isEqualTo(write.partition().partition());
+            assertThat(write.operation().getSession().getItem()).isZero();
         });
         assertThat(response.getHeader().getPositionsList())
                 .extracting(Position::getPartition)

@@ -173,7 +173,7 @@ class TxnCommandTest extends SingleNodeFixture {
     void keysOfDifferentPartitionsAreRejectedByTheCluster() {
         createTable("t", 4);
         var result = shell.run("-t", "t", "txn", "--then", "set a 1", "--then", "set b 1");
-        result.fails(2, " (CROSS_PARTITION)\n");
+        result.fails(2, " (CROSS_SLOT)\n");
         assertThat(result.err()).startsWith("aitta txn: ").hasLineCount(1);
     }
 

@@ -33,6 +33,10 @@ public final class KeyHash {
         return crc % SLOTS;
     }
 
+    public static int bucketOf(byte[] key) {
+        return slotOf(key) / SLOTS_PER_BUCKET;
+    }
+
     /** The key's hash tag, at least one byte; empty if it has none, so that the whole key is hashed. */
     public static Optional<byte[]> tagOf(byte[] key) {
         int open = indexOf(key, '{', 0);

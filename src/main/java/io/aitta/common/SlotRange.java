@@ -1,5 +1,7 @@
 package io.aitta.common;
 
+import java.util.Optional;
+
 /** The consecutive slots that a partition owns, both ends included. See {@link KeyHash}. */
 public record SlotRange(int first, int last) {
     public static final SlotRange ALL = new SlotRange(0, KeyHash.SLOTS - 1);
@@ -30,15 +32,26 @@ public record SlotRange(int first, int last) {
         return last / KeyHash.SLOTS_PER_BUCKET;
     }
 
-    /** One of {@code parts} ranges of nearly equal size, as the partitions of a new table get them. */
+    public Optional<SlotRange> intersection(SlotRange other) {
+        return overlaps(other)
+                ? Optional.of(new SlotRange(Math.max(first, other.first), Math.min(last, other.last)))
+                : Optional.empty();
+    }
+
+    /** The slots of consecutive buckets, both ends included. */
+    public static SlotRange ofBuckets(int first, int last) {
+        return new SlotRange(first * KeyHash.SLOTS_PER_BUCKET, (last + 1) * KeyHash.SLOTS_PER_BUCKET - 1);
+    }
+
+    /** One of {@code parts} ranges with nearly the same number of buckets, as the partitions of a new table get them. */
     public static SlotRange evenPart(int index, int parts) {
-        if (parts < 1 || parts > KeyHash.SLOTS) {
-            throw new IllegalArgumentException("a table has 1 to " + KeyHash.SLOTS + " partitions, not " + parts);
+        if (parts < 1 || parts > KeyHash.BUCKETS) {
+            throw new IllegalArgumentException("a table has 1 to " + KeyHash.BUCKETS + " partitions, not " + parts);
         }
-        return new SlotRange(start(index, parts), start(index + 1, parts) - 1);
+        return ofBuckets(start(index, parts), start(index + 1, parts) - 1);
     }
 
     private static int start(int index, int parts) {
-        return (index * KeyHash.SLOTS + parts - 1) / parts;
+        return (index * KeyHash.BUCKETS + parts - 1) / parts;
     }
 }

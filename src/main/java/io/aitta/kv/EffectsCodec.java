@@ -53,6 +53,8 @@ public final class EffectsCodec {
                 .clearFieldCount()
                 .clearStaleExpiryMillis()
                 .clearDroppedFields()
+                .clearDroppedBuckets()
+                .clearDroppedKeys()
                 .clearDropsAllFields();
         return (change.getKind() == Change.Kind.EXPIRY_CHANGED ? visible.clearValue() : visible).build();
     }

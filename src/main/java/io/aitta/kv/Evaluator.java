@@ -1,6 +1,7 @@
 package io.aitta.kv;
 
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
@@ -56,6 +57,7 @@ public final class Evaluator {
     /** The oldest entry first. */
     private final ArrayDeque<Pending> pending = new ArrayDeque<>();
 
+    private SlotRange slots;
     private long timestampMillis;
     private long revision;
     private boolean mayHoldHashes;
@@ -74,11 +76,11 @@ public final class Evaluator {
 
     Evaluator(RowReader store, ApplyStateRecord applied, SessionTable.Limits limits) {
         this.store = store;
-        sessions = new SessionTable(store, applied.getSessionFloorMillis(), limits);
+        slots = SlotRanges.of(applied);
+        sessions = new SessionTable(store, slots, applied.getSessionFloorMillis(), limits);
         timestampMillis = applied.getTimestampMillis();
         revision = applied.getRevision();
-        mayHoldHashes =
-                store.visit(RowLayout.start(RowLayout.FIELD), RowLayout.end(RowLayout.FIELD), (key, row) -> false);
+        mayHoldHashes = applied.getMayHoldCollections();
     }
 
     /**
@@ -130,7 +132,7 @@ public final class Evaluator {
     private final class Batch {
         private final long maxBytes;
         private final MeteredRows rows = new MeteredRows(rowsWithPending());
-        private final KeySpace keys = new KeySpace(rows, timestampMillis, revision, mayHoldHashes);
+        private final KeySpace keys = new KeySpace(rows, slots, timestampMillis, revision, mayHoldHashes);
         private final OperationExecutor executor = new OperationExecutor(keys);
         private final Effects.Builder effects = Effects.newBuilder();
         private final List<byte[]> outcomes = new ArrayList<>();

@@ -2,7 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
-import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
@@ -32,6 +32,7 @@ public final class KeySpace {
     /** Null in a single-value view. */
     private final MeteredRows rows;
 
+    private final SlotRange slots;
     private final long timestampMillis;
     private final List<Change> changes = new ArrayList<>();
 
@@ -53,8 +54,9 @@ public final class KeySpace {
     private Optional<StoredValue> cachedRow;
 
     /** @param mayHoldHashes false only if there is no hash. A set then need not read the value that it replaces */
-    KeySpace(MeteredRows rows, long timestampMillis, long revision, boolean mayHoldHashes) {
+    KeySpace(MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldHashes) {
         this.rows = rows;
+        this.slots = slots;
         this.timestampMillis = timestampMillis;
         this.revision = revision;
         this.mayHoldHashes = mayHoldHashes;
@@ -62,14 +64,14 @@ public final class KeySpace {
 
     /** A view for a read on any replica, with the same limits. Writing to it is a bug. */
     static KeySpace readOnly(RowReader rows, long nowMillis) {
-        var keys = new KeySpace(new MeteredRows(rows), nowMillis, 0, true);
+        var keys = new KeySpace(new MeteredRows(rows), SlotRange.ALL, nowMillis, 0, true);
         keys.isReadOnly = true;
         return keys;
     }
 
     /** A read-only view of one key whose row has been read already. Reading anything else is a bug. */
     static KeySpace ofValue(ByteString key, Optional<StoredValue> row, long nowMillis) {
-        var keys = new KeySpace(null, nowMillis, 0, true);
+        var keys = new KeySpace(null, SlotRange.ALL, nowMillis, 0, true);
         keys.isReadOnly = true;
         keys.cachedKey = key;
         keys.cachedRow = row;
@@ -133,6 +135,11 @@ public final class KeySpace {
     /** The version that a key gets if the current operation writes it. */
     long version() {
         return revision + 1;
+    }
+
+    /** The slots that the partition owns; all of them in a read-only view. */
+    public SlotRange slots() {
+        return slots;
     }
 
     /** The time used for expiry, in Unix milliseconds. It is constant during an operation. */
@@ -229,22 +236,15 @@ public final class KeySpace {
         add(dropFields(old, change.setStaleExpiryMillis(old.getExpiresAtMillis())));
     }
 
-    /** Deletes all keys of a span that is not empty. Their entries stay in the expiry index until they are due. */
+    /** Deletes all keys of a span that is not empty. Their entries may stay in the expiry index until they are due. */
     public void deleteRange(KeySpan span) {
-        add(change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to()).setDropsAllFields(mayHoldHashes));
+        var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
+        add(RangeDeletion.plan(change, slots, rows).setDropsAllFields(mayHoldHashes));
     }
 
     /** At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long. */
     List<ExpiryEntry> dueEntries(int limit) {
-        var due = new ArrayList<ExpiryEntry>();
-        long[] bytes = {0};
-        byte[] end = new ExpiryEntry(Math.max(0, timestampMillis) + 1, ByteString.EMPTY).rowKey();
-        rows.visit(RowLayout.start(RowLayout.EXPIRY), end, (rowKey, row) -> {
-            due.add(ExpiryEntry.of(rowKey));
-            bytes[0] += rowKey.length;
-            return due.size() < limit && bytes[0] < SizeLimits.OPERATION_CHANGES;
-        });
-        return due;
+        return new DueEntries(rows, slots, timestampMillis).take(limit);
     }
 
     /**

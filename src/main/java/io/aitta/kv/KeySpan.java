@@ -1,6 +1,9 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 
 /**
@@ -37,6 +40,22 @@ public record KeySpan(ByteString from, ByteString to) {
         ByteString later = ORDER.compare(from, other.from) >= 0 ? from : other.from;
         ByteString earlier = to.isEmpty() || !other.to.isEmpty() && ORDER.compare(other.to, to) < 0 ? other.to : to;
         return new KeySpan(later, earlier);
+    }
+
+    /** The keys of this range that come after a key. */
+    public KeySpan after(ByteString key) {
+        return intersection(new KeySpan(ofKey(key).to, ByteString.EMPTY));
+    }
+
+    /** The slots that its keys can have: only one if they share a prefix with a whole hash tag. */
+    public SlotRange slots() {
+        String text = from.toString(StandardCharsets.ISO_8859_1);
+        var upToTag = from.substring(0, text.indexOf('}', text.indexOf('{')) + 1);
+        if (KeyHash.tagOf(upToTag.toByteArray()).isEmpty() || !equals(intersection(ofPrefix(upToTag)))) {
+            return SlotRange.ALL;
+        }
+        int slot = KeyHash.slotOf(upToTag.toByteArray());
+        return new SlotRange(slot, slot);
     }
 
     /** The first key that is after all keys with this prefix; empty if there is none. */

@@ -2,6 +2,8 @@ package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.SessionUpdate;
@@ -10,19 +12,20 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.HashField;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.function.BiConsumer;
 
 /**
- * How a partition's state is laid out in sorted rows, and which rows a change writes. The first byte of a row's key is
- * its type:
+ * How a partition's state is laid out in sorted rows, and which rows a change writes. A row's key starts with one byte
+ * for its bucket ({@link KeyHash}), so that a split moves no rows, and one for its type:
  *
  * <pre>
- *   1 client-id slot      StoredSession: some outcomes of a session
- *   2 key name            StoredField: a field of a hash, see FieldKey
- *   3 key                 StoredValue: a value, or the header of a hash
- *   4 time key            empty: the expiry index
+ *   bucket 1 client-id slot      StoredSession: some outcomes of a session, in the partition's first bucket
+ *   bucket 2 key name            StoredField: an element of a collection, see FieldKey
+ *   bucket 3 key                 StoredValue: a value, or the header of a collection
+ *   bucket 4 time key            empty: the expiry index
  * </pre>
  *
- * A slot has four bytes and a time, in milliseconds, has eight; both are big-endian.
+ * A session's slot has four bytes and a time, in milliseconds, has eight; both are big-endian.
  *
  * <p>{@link #rowsOf} is all that a replica does to apply a log entry. It reads nothing and cannot fail.
  */
@@ -31,6 +34,9 @@ public final class RowLayout {
     public static final byte FIELD = 2;
     public static final byte VALUE = 3;
     public static final byte EXPIRY = 4;
+
+    /** The length of the bucket and the type. */
+    public static final int PREFIX_BYTES = 2;
 
     private static final byte[] EMPTY_ROW = new byte[0];
 
@@ -48,15 +54,15 @@ public final class RowLayout {
     public record ExpiryEntry(long expiresAtMillis, ByteString key) {
         /** @throws IndexOutOfBoundsException if the row key is too short */
         public static ExpiryEntry of(byte[] rowKey) {
-            int keyAt = 1 + Long.BYTES;
+            int keyAt = PREFIX_BYTES + Long.BYTES;
             return new ExpiryEntry(
-                    ByteBuffer.wrap(rowKey).getLong(1),
+                    ByteBuffer.wrap(rowKey).getLong(PREFIX_BYTES),
                     UnsafeByteOperations.unsafeWrap(rowKey, keyAt, rowKey.length - keyAt));
         }
 
         public byte[] rowKey() {
-            var bytes =
-                    ByteBuffer.allocate(1 + Long.BYTES + key.size()).put(EXPIRY).putLong(expiresAtMillis);
+            byte[] bound = expiryBound(bucketFor(key), expiresAtMillis);
+            var bytes = ByteBuffer.allocate(bound.length + key.size()).put(bound);
             key.copyTo(bytes);
             return bytes.array();
         }
@@ -64,11 +70,11 @@ public final class RowLayout {
 
     private RowLayout() {}
 
-    /** The rows that a log entry writes. */
-    public static RowBatch rowsOf(Effects effects) {
+    /** The rows that a log entry writes in a partition with these slots. */
+    public static RowBatch rowsOf(Effects effects, SlotRange slots) {
         var rows = new RowBatch();
         effects.getChangesList().forEach(change -> write(change, rows));
-        effects.getSessionsList().forEach(update -> write(update, rows));
+        effects.getSessionsList().forEach(update -> write(update, slots.firstBucket(), rows));
         return rows;
     }
 
@@ -77,10 +83,8 @@ public final class RowLayout {
         if (change.getStaleExpiryMillis() != 0) {
             rows.delete(new ExpiryEntry(change.getStaleExpiryMillis(), key).rowKey());
         }
-        boolean isRange = change.getKind() == Change.Kind.RANGE_DELETED;
-        if (change.getDropsAllFields()) {
-            var span = isRange ? new KeySpan(key, change.getTo()) : KeySpan.ofKey(key);
-            rows.deleteRange(fieldsStart(span), fieldsEnd(span));
+        if (change.getDropsAllFields() && change.getKind() != Change.Kind.RANGE_DELETED) {
+            deleteFields(bucketFor(key), KeySpan.ofKey(key), rows);
         }
         for (var name : change.getDroppedFieldsList()) {
             rows.delete(field(key, name));
@@ -88,9 +92,35 @@ public final class RowLayout {
         switch (change.getKind()) {
             case SET, EXPIRY_CHANGED, FIELDS_CHANGED -> writeValue(change, rows);
             case DELETE, EXPIRED -> rows.delete(value(key));
-            case RANGE_DELETED -> rows.deleteRange(value(key), valuesEnd(new KeySpan(key, change.getTo())));
+            case RANGE_DELETED -> deleteSpan(change, rows);
             case KIND_UNSPECIFIED, UNRECOGNIZED -> {}
         }
+    }
+
+    static boolean deletesAllKeys(Change change) {
+        return change.getKind() == Change.Kind.RANGE_DELETED
+                && change.getKey().isEmpty()
+                && change.getTo().isEmpty();
+    }
+
+    private static void deleteSpan(Change change, Writer rows) {
+        if (deletesAllKeys(change)) {
+            // Everything but the sessions, which come first.
+            var slots = SlotRanges.decode(change.getSlots());
+            rows.deleteRange(end(slots.firstBucket(), SESSION), end(slots.lastBucket(), EXPIRY));
+        }
+        var span = new KeySpan(change.getKey(), change.getTo());
+        for (int bucket : change.getDroppedBucketsList()) {
+            rows.deleteRange(valuesStart(bucket, span), valuesEnd(bucket, span));
+            if (change.getDropsAllFields()) {
+                deleteFields(bucket, span, rows);
+            }
+        }
+        change.getDroppedKeysList().forEach(key -> rows.delete(value(key)));
+    }
+
+    private static void deleteFields(int bucket, KeySpan span, Writer rows) {
+        rows.deleteRange(row(bucket, FIELD, FieldKey.boundOf(span.from())), fieldsEnd(bucket, span));
     }
 
     private static void writeValue(Change change, Writer rows) {
@@ -118,27 +148,27 @@ public final class RowLayout {
         rows.put(value(key), stored.build().toByteArray());
     }
 
-    private static void write(SessionUpdate update, Writer rows) {
+    private static void write(SessionUpdate update, int bucket, Writer rows) {
         for (int slot : update.getDeletedSlotsList()) {
-            rows.delete(session(update.getClientId(), slot));
+            rows.delete(session(bucket, update.getClientId(), slot));
         }
         if (!update.getRow().isEmpty()) {
             rows.put(
-                    session(update.getClientId(), update.getSlot()),
+                    session(bucket, update.getClientId(), update.getSlot()),
                     update.getRow().toByteArray());
         }
     }
 
     // ---- row keys -----------------------------------------------------------------------------------------------
 
-    /** The key before all rows of a type. */
-    public static byte[] start(byte type) {
-        return new byte[] {type};
+    /** The key before all rows of a type in a bucket. */
+    public static byte[] start(int bucket, byte type) {
+        return new byte[] {(byte) bucket, type};
     }
 
-    /** The key after all rows of a type. */
-    public static byte[] end(byte type) {
-        return new byte[] {(byte) (type + 1)};
+    /** The key after all rows of a type in a bucket. */
+    public static byte[] end(int bucket, byte type) {
+        return start(bucket, (byte) (type + 1));
     }
 
     /** The first possible key after this one. */
@@ -147,45 +177,76 @@ public final class RowLayout {
     }
 
     public static byte[] value(ByteString key) {
-        return typed(VALUE, key);
+        return row(bucketFor(key), VALUE, key);
     }
 
-    /** The key after the values of a span. */
-    public static byte[] valuesEnd(KeySpan span) {
-        return span.to().isEmpty() ? end(VALUE) : value(span.to());
+    public static byte[] valuesStart(int bucket, KeySpan span) {
+        return row(bucket, VALUE, span.from());
+    }
+
+    public static byte[] valuesEnd(int bucket, KeySpan span) {
+        return span.to().isEmpty() ? end(bucket, VALUE) : row(bucket, VALUE, span.to());
     }
 
     static byte[] field(ByteString key, ByteString name) {
-        return typed(FIELD, new FieldKey(key, name).row());
+        return row(bucketFor(key), FIELD, new FieldKey(key, name).row());
     }
 
-    private static byte[] fieldsStart(KeySpan span) {
-        return typed(FIELD, FieldKey.boundOf(span.from()));
+    private static byte[] fieldsEnd(int bucket, KeySpan span) {
+        return span.to().isEmpty() ? end(bucket, FIELD) : row(bucket, FIELD, FieldKey.boundOf(span.to()));
     }
 
-    /** The key after the fields of all keys in a span. */
-    static byte[] fieldsEnd(KeySpan span) {
-        return span.to().isEmpty() ? end(FIELD) : typed(FIELD, FieldKey.boundOf(span.to()));
+    /** The key before the entries of a bucket's expiry index with this time. */
+    static byte[] expiryBound(int bucket, long millis) {
+        return ByteBuffer.allocate(PREFIX_BYTES + Long.BYTES)
+                .put(start(bucket, EXPIRY))
+                .putLong(millis)
+                .array();
     }
 
-    private static byte[] session(ByteString clientId, int slot) {
-        var bytes = ByteBuffer.allocate(1 + clientId.size() + Integer.BYTES).put(SESSION);
+    private static byte[] session(int bucket, ByteString clientId, int slot) {
+        var bytes = ByteBuffer.allocate(PREFIX_BYTES + clientId.size() + Integer.BYTES)
+                .put(start(bucket, SESSION));
         clientId.copyTo(bytes);
         return bytes.putInt(slot).array();
     }
 
+    /** Visits the session rows of a partition with these slots. */
+    public static void visitSessions(RowReader rows, SlotRange slots, BiConsumer<byte[], byte[]> visitor) {
+        rows.visit(start(slots.firstBucket(), SESSION), end(slots.firstBucket(), SESSION), (key, row) -> {
+            visitor.accept(key, row);
+            return true;
+        });
+    }
+
     static ByteString clientIdOf(byte[] sessionKey) {
-        return ByteString.copyFrom(sessionKey, 1, sessionKey.length - 1 - Integer.BYTES);
+        return ByteString.copyFrom(sessionKey, PREFIX_BYTES, sessionKey.length - PREFIX_BYTES - Integer.BYTES);
     }
 
     static int slotOf(byte[] sessionKey) {
         return ByteBuffer.wrap(sessionKey).getInt(sessionKey.length - Integer.BYTES);
     }
 
-    private static byte[] typed(byte type, ByteString rest) {
-        var bytes = new byte[1 + rest.size()];
-        bytes[0] = type;
-        rest.copyTo(bytes, 1);
+    public static byte[] row(int bucket, byte type, ByteString rest) {
+        byte[] bytes = Arrays.copyOf(start(bucket, type), PREFIX_BYTES + rest.size());
+        rest.copyTo(bytes, PREFIX_BYTES);
         return bytes;
+    }
+
+    public static int bucketOf(byte[] rowKey) {
+        return Byte.toUnsignedInt(rowKey[0]);
+    }
+
+    public static byte typeOf(byte[] rowKey) {
+        return rowKey[1];
+    }
+
+    /** What follows the bucket and the type, without a copy. */
+    public static ByteString keyIn(byte[] rowKey) {
+        return UnsafeByteOperations.unsafeWrap(rowKey, PREFIX_BYTES, rowKey.length - PREFIX_BYTES);
+    }
+
+    private static int bucketFor(ByteString key) {
+        return KeyHash.bucketOf(key.toByteArray());
     }
 }

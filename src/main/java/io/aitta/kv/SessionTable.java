@@ -3,6 +3,7 @@ package io.aitta.kv;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.RememberedOutcome;
@@ -97,14 +98,12 @@ public final class SessionTable {
     private long floorMillis;
 
     /** Loads the sessions from a partition's rows. {@code floorMillis} is {@link #floorMillis()} as of these rows. */
-    SessionTable(RowReader rows, long floorMillis, Limits limits) {
+    SessionTable(RowReader rows, SlotRange slots, long floorMillis, Limits limits) {
         this.limits = limits;
         this.floorMillis = floorMillis;
-        rows.visit(RowLayout.start(RowLayout.SESSION), RowLayout.end(RowLayout.SESSION), (key, row) -> {
-            sessions.computeIfAbsent(RowLayout.clientIdOf(key), Session::new)
-                    .load(RowLayout.slotOf(key), rows.parse(StoredSession.parser(), row));
-            return true;
-        });
+        RowLayout.visitSessions(
+                rows, slots, (key, row) -> sessions.computeIfAbsent(RowLayout.clientIdOf(key), Session::new)
+                        .load(RowLayout.slotOf(key), rows.parse(StoredSession.parser(), row)));
         for (var session : sessions.values()) {
             session.acknowledge(0);
             byUse.add(session);

@@ -1,11 +1,17 @@
 package io.aitta.kv;
 
 import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.ApplyStateRecordOrBuilder;
 import io.aitta.proto.record.v1.Slots;
 
 /** The stored form of a {@link SlotRange}, which the client library uses without the record formats. */
 public final class SlotRanges {
     private SlotRanges() {}
+
+    /** The slots that a replica owns. */
+    public static SlotRange of(ApplyStateRecordOrBuilder replica) {
+        return replica.hasSlots() ? decode(replica.getSlots()) : SlotRange.ALL;
+    }
 
     public static SlotRange decode(Slots slots) {
         return new SlotRange(slots.getFirst(), slots.getLast());

@@ -2,6 +2,7 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Primary;
@@ -172,6 +173,22 @@ final class TopologyPlacements implements Placements {
                         .filter(info -> knowsThisNode(now, node))
                         .map(PartitionInfo::initialVoters);
         return initialVoters.filter(nodes -> nodes.contains(node)).map(nodes -> new Membership(nodes, List.of()));
+    }
+
+    @Override
+    public SlotRange initialSlotsOf(PartitionId partition) {
+        var now = topology.get();
+        var own = now.partition(partition).map(PartitionInfo::slots).orElse(SlotRange.ALL);
+        var family = new HashSet<>(Set.of(partition.partition()));
+        int last = own.last();
+        // A child has a higher id than its parent, and higher slots.
+        for (var other : now.partitionsOf(partition.table())) {
+            if (other.message().hasParent() && family.contains(other.message().getParent())) {
+                family.add(other.id().partition());
+                last = Math.max(last, other.slots().last());
+            }
+        }
+        return new SlotRange(own.first(), last);
     }
 
     @Override

@@ -161,7 +161,7 @@ public final class AittaExtension
         return createTable(CreateTableRequest.newBuilder());
     }
 
-    /** Like {@link #createTable()}, with this many partitions: 1 to 4,096. */
+    /** Like {@link #createTable()}, with this many partitions: 1 to 256. */
     public AittaTable createTable(int partitions) {
         return createTable(CreateTableRequest.newBuilder().setPartitions(partitions));
     }

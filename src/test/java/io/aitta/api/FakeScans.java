@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.ChangeLog;
@@ -131,7 +132,8 @@ public final class FakeScans {
                             snapshot,
                             7,
                             term,
-                            1_000);
+                            1_000,
+                            SlotRange.ALL);
                 }
                 var value = entry.getValue();
                 page.add(new ReplicaStore.Row(
@@ -141,7 +143,7 @@ public final class FakeScans {
             }
         }
         release(snapshot);
-        return new ScanReply.Page(new ReplicaStore.Page(page, null), "", 7, term, 1_000);
+        return new ScanReply.Page(new ReplicaStore.Page(page, null), "", 7, term, 1_000, SlotRange.ALL);
     }
 
     public synchronized CompletionStage<CountReply> count(PartitionId partition, KeySpan span) {

@@ -37,7 +37,7 @@ class KeyHashTest {
 
     @Test
     void keysSpreadEvenlyOverAsManyPartitionsAsATableCanHave() {
-        int partitions = 4096;
+        int partitions = KeyHash.BUCKETS;
         var keys = new int[partitions];
         for (int i = 0; i < 1000 * partitions; i++) {
             keys[NewTables.partitionOf(("user:" + i).getBytes(UTF_8), partitions)]++;

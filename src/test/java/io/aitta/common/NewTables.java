@@ -5,6 +5,6 @@ public final class NewTables {
     private NewTables() {}
 
     public static int partitionOf(byte[] key, int partitions) {
-        return KeyHash.slotOf(key) * partitions / KeyHash.SLOTS;
+        return KeyHash.bucketOf(key) * partitions / KeyHash.BUCKETS;
     }
 }

@@ -13,15 +13,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class SlotMapTest {
     @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3, 7, 16, 1000, 1024, 4095, 4096, KeyHash.SLOTS})
-    void aNewTableHasRangesWhoseSizesDifferByOneAtMost(int partitions) {
+    @ValueSource(ints = {1, 2, 3, 7, 16, 100, 255, KeyHash.BUCKETS})
+    void aNewTableHasRangesWhoseSizesDifferByOneBucketAtMost(int partitions) {
         var ranges = new HashMap<Integer, SlotRange>();
         IntStream.range(0, partitions).forEach(id -> ranges.put(id, SlotRange.evenPart(id, partitions)));
         var slots = new SlotMap(ranges);
 
         assertThat(slots.isComplete()).isTrue();
-        assertThat(ranges.values()).allSatisfy(range -> assertThat(range.last() - range.first() + 1)
-                .isBetween(KeyHash.SLOTS / partitions, (KeyHash.SLOTS - 1) / partitions + 1));
+        assertThat(ranges.values()).allSatisfy(range -> assertThat(range.lastBucket() - range.firstBucket() + 1)
+                .isBetween(KeyHash.BUCKETS / partitions, (KeyHash.BUCKETS - 1) / partitions + 1));
         assertThat(IntStream.range(0, 5_000).mapToObj(i -> ("k" + i).getBytes(UTF_8)))
                 .allMatch(key -> slots.partitionOf(key) == NewTables.partitionOf(key, partitions));
     }
@@ -44,10 +44,10 @@ class SlotMapTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {-1, 0, KeyHash.SLOTS + 1})
-    void aPartitionWithoutASlotIsRejected(int partitions) {
+    @ValueSource(ints = {-1, 0, KeyHash.BUCKETS + 1})
+    void aPartitionWithoutABucketIsRejected(int partitions) {
         assertThatThrownBy(() -> SlotRange.evenPart(0, partitions))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("1 to 16384 partitions");
+                .hasMessageContaining("1 to 256 partitions");
     }
 }

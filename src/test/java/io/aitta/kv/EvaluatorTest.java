@@ -52,7 +52,7 @@ class EvaluatorTest {
     /** Otherwise neither a snapshot nor a watcher on another node could get the changes of the entry. */
     @Test
     void theChangesOfAnEntryFitIntoAMessageHoweverManyTheyAre() {
-        state.revision = 1L << 40;
+        state.applied.setRevision(1L << 40);
         state.apply(1, setFor("a", "x".repeat(157), Long.MAX_VALUE), setFor("b", "x".repeat(98), Long.MAX_VALUE));
         var append = TransactionOperation.newBuilder()
                 .setAppend(TransactionOperation.Append.newBuilder().setKey(bytes("b")))

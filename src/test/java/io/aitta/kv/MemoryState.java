@@ -19,6 +19,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +33,7 @@ public final class MemoryState implements RowReader {
     private final TreeMap<byte[], byte[]> rows = new TreeMap<>(Arrays::compareUnsigned);
     private final ArrayDeque<byte[]> uncommitted = new ArrayDeque<>();
     private final SessionTable.Limits limits;
+    final ApplyStateRecord.Builder applied = ApplyStateRecord.newBuilder();
     private Evaluator evaluator;
 
     /** What watchers see of the entries of the last {@link #apply}. */
@@ -76,10 +78,6 @@ public final class MemoryState implements RowReader {
     /** Evaluates one entry, and leaves it uncommitted. */
     List<Outcome> evaluate(long nowMillis, List<byte[]> operations) {
         if (evaluator == null) {
-            var applied = ApplyStateRecord.newBuilder()
-                    .setTimestampMillis(timestampMillis)
-                    .setRevision(revision)
-                    .setSessionFloorMillis(sessionFloorMillis);
             evaluator = new Evaluator(this, applied.build(), limits);
         }
         var result = evaluator.evaluate(operations, nowMillis, SizeLimits.BATCH);
@@ -100,7 +98,8 @@ public final class MemoryState implements RowReader {
     }
 
     private void write(Effects effects) {
-        var batch = RowLayout.rowsOf(effects);
+        var batch = RowLayout.rowsOf(effects, SlotRanges.of(applied));
+        ApplyStates.advance(applied, effects);
         batch.deletedRanges().forEach((from, to) -> rows.subMap(from, to).clear());
         batch.rows().forEach((key, row) -> store(rows, key, Optional.of(row).filter(it -> it != RowBatch.TOMBSTONE)));
         timestampMillis = effects.getTimestampMillis();
@@ -165,7 +164,7 @@ public final class MemoryState implements RowReader {
     /** All stored values, expired ones too. */
     public Map<ByteString, StoredValue> values() {
         var values = new HashMap<ByteString, StoredValue>();
-        forEach(RowLayout.VALUE, (key, row) -> values.put(untyped(key), parse(StoredValue.parser(), row)));
+        forEach(RowLayout.VALUE, (key, row) -> values.put(RowLayout.keyIn(key), parse(StoredValue.parser(), row)));
         return values;
     }
 
@@ -173,7 +172,7 @@ public final class MemoryState implements RowReader {
     Map<ByteString, TreeMap<ByteString, ByteString>> fields() {
         var fields = new HashMap<ByteString, TreeMap<ByteString, ByteString>>();
         forEach(RowLayout.FIELD, (key, row) -> {
-            var field = FieldKey.of(untyped(key));
+            var field = FieldKey.of(RowLayout.keyIn(key));
             fields.computeIfAbsent(field.key(), hash -> new TreeMap<>(ByteString.unsignedLexicographicalComparator()))
                     .put(field.name(), parse(StoredField.parser(), row).getValue());
         });
@@ -187,6 +186,8 @@ public final class MemoryState implements RowReader {
     List<ExpiryEntry> expiryIndex() {
         var entries = new ArrayList<ExpiryEntry>();
         forEach(RowLayout.EXPIRY, (key, row) -> entries.add(ExpiryEntry.of(key)));
+        entries.sort(Comparator.comparingLong(ExpiryEntry::expiresAtMillis)
+                .thenComparing(ExpiryEntry::key, ByteString.unsignedLexicographicalComparator()));
         return entries;
     }
 
@@ -219,11 +220,11 @@ public final class MemoryState implements RowReader {
     }
 
     private void forEach(byte type, BiConsumer<byte[], byte[]> action) {
-        rows.subMap(RowLayout.start(type), RowLayout.end(type)).forEach(action);
-    }
-
-    private static ByteString untyped(byte[] key) {
-        return ByteString.copyFrom(key, 1, key.length - 1);
+        rows.forEach((key, row) -> {
+            if (RowLayout.typeOf(key) == type) {
+                action.accept(key, row);
+            }
+        });
     }
 
     static <K, T> void store(Map<K, T> rows, K key, Optional<T> row) {

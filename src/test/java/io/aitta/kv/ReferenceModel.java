@@ -182,6 +182,9 @@ final class ReferenceModel {
                 if (!span.isEmpty()) {
                     cells.keySet().removeIf(span::contains);
                     hashes.keySet().removeIf(span::contains);
+                    if (span.equals(KeySpan.ALL)) {
+                        expiryIndex.clear();
+                    }
 
                     outcome.getDeleteRangeBuilder().setVersion(next);
                     revision = next;

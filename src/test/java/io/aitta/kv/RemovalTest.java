@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Outcome;
@@ -37,6 +38,7 @@ class RemovalTest {
                         .setKind(Change.Kind.RANGE_DELETED)
                         .setKey(bytes("b"))
                         .setTo(bytes("c"))
+                        .setSlots(SlotRanges.encode(SlotRange.ALL))
                         .setVersion(5)
                         .build());
     }

@@ -1,8 +1,10 @@
 package io.aitta.cli.command;
 
+import io.aitta.common.KeyHash;
+
 /** Validates user-supplied numbers and durations before anything is sent to the cluster. */
 public final class Numbers {
-    public static final int MAX_PARTITIONS = 4_096;
+    public static final int MAX_PARTITIONS = KeyHash.BUCKETS;
     public static final int MAX_REPLICAS = 7;
 
     private Numbers() {}

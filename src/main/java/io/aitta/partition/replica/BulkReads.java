@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.SlotRanges;
 import io.aitta.partition.replica.OpenScans.Snapshot;
 import io.aitta.partition.replica.OpenScans.Taken;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
@@ -14,6 +15,7 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
@@ -173,7 +175,7 @@ public final class BulkReads {
         var page = query.everything()
                 ? view.everything(query.after(), maxRows, maxBytes)
                 : view.scan(
-                        query.span(),
+                        Selection.of(query.span()).inKeyOrder(),
                         query.after(),
                         wanted(query.tag()),
                         maxRows,
@@ -183,7 +185,12 @@ public final class BulkReads {
         var applied = view.applyState();
         String name = page.next() == null ? "" : new SnapshotId(replica.node(), snapshot.number()).toString();
         return Optional.of(new ScanReply.Page(
-                page, name, applied.getAppliedIndex(), applied.getAppliedTerm(), applied.getTimestampMillis()));
+                page,
+                name,
+                applied.getAppliedIndex(),
+                applied.getAppliedTerm(),
+                applied.getTimestampMillis(),
+                SlotRanges.of(applied)));
     }
 
     private static Predicate<ByteString> wanted(ByteString tag) {
@@ -200,7 +207,8 @@ public final class BulkReads {
         return replica.read(
                 level,
                 leased -> new CountReply.Counted(
-                        replica.store().estimate(query.span(), replica.nowMillis()), replica.newestIndex()),
+                        replica.store().estimate(Selection.of(query.span()), replica.nowMillis()),
+                        replica.newestIndex()),
                 unused -> {});
     }
 

@@ -5,6 +5,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
 import io.aitta.node.metrics.WriteStages;
@@ -216,8 +217,10 @@ public interface PartitionAccess {
          * @param index the log index of the snapshot
          * @param term the term of the entry at that index
          * @param timestampMillis when the newest data in the snapshot was ordered, on the primary's clock
+         * @param slots the slots that the partition owns in the snapshot
          */
-        record Page(ReplicaStore.Page rows, String snapshot, long index, long term, long timestampMillis)
+        record Page(
+                ReplicaStore.Page rows, String snapshot, long index, long term, long timestampMillis, SlotRange slots)
                 implements ScanReply {}
     }
 

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import java.util.List;
@@ -59,6 +60,11 @@ public interface Placements {
      * or has discarded its replica since.
      */
     Optional<Membership> initialVotersOf(PartitionId partition, NodeId node);
+
+    /** The slots that the partition had before its first entry: its own, and those that were split off since. */
+    default SlotRange initialSlotsOf(PartitionId partition) {
+        return SlotRange.ALL;
+    }
 
     /** Whether the partition was removed, so that its remaining data can be removed too. */
     boolean isGone(PartitionId partition);

@@ -293,6 +293,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** Reads entries that the store has not applied. Those before the last checkpoint are not in memory yet. */
     private void onRecovered(BinlogState state) {
+        if (local.appliedIndex() == 0) {
+            local.store().bootstrap(replicaContext.placements().initialSlotsOf(id));
+        }
         var log = state.durable().log();
         var first = LogIndex.max(new LogIndex(local.appliedIndex()), log.base()).next();
         if (log.isResident(first) || first.isAfter(log.lastIndex())) {

@@ -1,6 +1,5 @@
 package io.aitta.storage.rocksdb;
 
-import com.google.protobuf.ByteString;
 import io.aitta.kv.RowLayout;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
@@ -13,7 +12,7 @@ import java.util.HexFormat;
  * A digest of what a replica holds at one log index, which is the same on all replicas of the partition: its values,
  * its sessions, its expiry index, and its apply state. Each part is digested separately, to show where replicas differ.
  *
- * <p>The generation is omitted: it counts the snapshots that a replica has installed, so it differs between replicas.
+ * <p>The data id is omitted, because each node chooses its own.
  * Not thread-safe.
  */
 public final class ContentDigest {
@@ -45,23 +44,22 @@ public final class ContentDigest {
         return bytes;
     }
 
-    /** @param typedKey the row's type, one byte, and its key */
-    void add(ByteString typedKey, byte[] row) {
+    void add(byte[] key, byte[] row) {
         var kind =
-                switch (typedKey.byteAt(0)) {
+                switch (RowLayout.typeOf(key)) {
                     case RowLayout.VALUE, RowLayout.FIELD -> values;
                     case RowLayout.SESSION -> sessions;
                     case RowLayout.EXPIRY -> expiry;
                     default ->
-                        throw new StoreException("a row of the store is of type " + typedKey.byteAt(0)
+                        throw new StoreException("a row of the store is of type " + RowLayout.typeOf(key)
                                 + ", which is unknown: it is corrupt, or of a newer release");
                 };
-        update(kind, typedKey.size());
-        kind.update(typedKey.asReadOnlyByteBuffer());
+        update(kind, key.length);
+        kind.update(key);
         update(kind, row.length);
         kind.update(row);
         rows++;
-        bytes += typedKey.size() + row.length;
+        bytes += key.length + row.length;
     }
 
     /** Data is length-prefixed, so that different rows never produce the same digest input. */
@@ -71,7 +69,7 @@ public final class ContentDigest {
 
     /** Must be called once, after all rows were added. */
     public Content of(ApplyStateRecord applyState) {
-        var equal = applyState.toBuilder().clearGeneration().build();
+        var equal = applyState.toBuilder().clearDataId().build();
         return new Content(
                 hex(values),
                 hex(sessions),

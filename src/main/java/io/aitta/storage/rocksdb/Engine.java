@@ -1,5 +1,6 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.kv.RowLayout;
 import io.aitta.node.config.FileDescriptorLimit;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
 import org.rocksdb.FlushOptions;
@@ -175,7 +177,7 @@ final class Engine {
                 DELETION_WINDOW, DELETIONS_TO_COMPACT, 0);
         natives.push(removed);
         int compactions = StoreSizing.ofThisMachine().compactions();
-        var options = RocksOptions.create(RowKeys.GENERATION_PREFIX_BYTES + 1)
+        var options = RocksOptions.create(RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES)
                 .setTableFormatConfig(table)
                 .setWriteBufferManager(writeBuffers)
                 .setWriteBufferSize(writeBufferBytes / 2)
@@ -315,12 +317,12 @@ final class Engine {
      * Frees the space of a key range whose rows are not needed any more. This removes files from the disk immediately.
      * Unless the removal of the range was flushed before, a crash can bring back some of its rows.
      */
-    void reclaim(byte[] from, byte[] to) throws RocksDBException {
-        db.deleteFilesInRanges(db.getDefaultColumnFamily(), List.of(from, to), false);
+    void reclaim(RowKeys.Range range) throws RocksDBException {
+        db.deleteFilesInRanges(db.getDefaultColumnFamily(), List.of(range.from(), range.to()), false);
         // One of the removed files may have contained the tombstone of the range, and files that reach beyond the range
         // may still contain older rows. So the range is deleted again.
-        db.deleteRange(db.getDefaultColumnFamily(), writeOptions, from, to);
-        reclaimer.reclaim(from, to);
+        db.deleteRange(db.getDefaultColumnFamily(), writeOptions, range.from(), range.to());
+        reclaimer.reclaim(range.from(), range.to());
     }
 
     /**
@@ -343,12 +345,15 @@ final class Engine {
         T run(List<Range> ranges) throws RocksDBException;
     }
 
-    /** Runs an action on the ranges between adjacent keys. The ranges are valid only during the call. */
-    static <T> T between(List<byte[]> keys, RangeAction<T> work) throws RocksDBException {
-        var bounds = keys.stream().map(Slice::new).toList();
+    /** Runs an action on native copies of key ranges, which are valid only during the call. */
+    static <T> T withRanges(List<RowKeys.Range> keys, RangeAction<T> work) throws RocksDBException {
+        var bounds = keys.stream()
+                .flatMap(range -> Stream.of(range.from(), range.to()))
+                .map(Slice::new)
+                .toList();
         try {
             var ranges = new ArrayList<Range>();
-            for (int i = 1; i < bounds.size(); i++) {
+            for (int i = 1; i < bounds.size(); i += 2) {
                 ranges.add(new Range(bounds.get(i - 1), bounds.get(i)));
             }
             return work.run(ranges);

@@ -1,67 +1,92 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowLayout.ExpiryEntry;
+import io.aitta.kv.RowReader;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.OptionalLong;
-import org.rocksdb.RocksDBException;
 
 /**
- * Remembers where the expiry index starts. Due entries are deleted from the front, so without this every search would
- * have to skip all tombstones that are not compacted yet.
- *
- * <p>Changed by one thread at a time; any thread may read.
+ * Remembers where the expiry index of each bucket starts. Without this, every search would seek into all buckets, and
+ * skip the tombstones that due entries leave at their fronts. Thread-safe.
  */
 final class ExpiryIndex {
+    /** By bucket, a row key before which there is no entry; null until the bucket has been read. */
+    private final byte[][] lowerBounds = new byte[KeyHash.BUCKETS][];
 
-    private static final byte[] START = RowLayout.start(RowLayout.EXPIRY);
-    private static final byte[] END = RowLayout.end(RowLayout.EXPIRY);
+    /** The buckets whose lower bound is their first entry, or the end of their index. */
+    private final BitSet exact = new BitSet();
 
-    /** No entry is before this row key; {@link #END} if there is none. */
-    private volatile byte[] lowerBound = START;
-
-    /** Whether {@link #lowerBound} is the first entry, or {@link #END}. */
-    private volatile boolean exact;
-
-    /** Called after rows were replaced. */
-    void forget() {
-        exact = false;
-        lowerBound = START;
-    }
-
-    boolean isExact() {
-        return exact;
-    }
-
-    /** Finds the first entry. No tombstone is skipped twice. */
-    void find(RowSnapshot snapshot) throws RocksDBException {
-        if (lowerBound != END) {
-            snapshot.seek(lowerBound);
-            lowerBound = snapshot.isAt(RowLayout.EXPIRY) ? snapshot.typedRow().toByteArray() : END;
+    /** When the first entry expires. Reads only buckets that have lost their first entry and may have the earliest. */
+    synchronized OptionalLong next(RowReader rows, SlotRange slots) {
+        var next = OptionalLong.empty();
+        for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
+            if (lowerBounds[bucket] == null || !exact.get(bucket) && isBefore(lowerBounds[bucket], next)) {
+                findFirst(rows, bucket);
+            }
+            if (isBefore(lowerBounds[bucket], next)) {
+                next = OptionalLong.of(ExpiryEntry.of(lowerBounds[bucket]).expiresAtMillis());
+            }
         }
-        exact = true;
+        return next;
     }
 
-    /** When the first entry expires, if it {@link #isExact}. */
-    OptionalLong next() {
-        byte[] first = lowerBound;
-        return first.length == 1
-                ? OptionalLong.empty()
-                : OptionalLong.of(ExpiryEntry.of(first).expiresAtMillis());
+    private static boolean isBefore(byte[] bound, OptionalLong millis) {
+        return RowLayout.typeOf(bound) == RowLayout.EXPIRY
+                && (millis.isEmpty() || ExpiryEntry.of(bound).expiresAtMillis() < millis.getAsLong());
+    }
+
+    private void findFirst(RowReader rows, int bucket) {
+        byte[] end = RowLayout.end(bucket, RowLayout.EXPIRY);
+        boolean isFound = rows.visit(skipTombstones(RowLayout.start(bucket, RowLayout.EXPIRY)), end, (key, row) -> {
+            lowerBounds[bucket] = key;
+            return false;
+        });
+        if (!isFound) {
+            lowerBounds[bucket] = end;
+        }
+        exact.set(bucket);
     }
 
     /** Where to seek instead of {@code from}, to get the same rows without skipping tombstones. */
     byte[] skipTombstones(byte[] from) {
-        byte[] first = lowerBound;
-        return from[0] == RowLayout.EXPIRY && Arrays.compareUnsigned(from, first) < 0 ? first : from;
+        if (RowLayout.typeOf(from) != RowLayout.EXPIRY) {
+            return from;
+        }
+        synchronized (this) {
+            byte[] bound = lowerBounds[RowLayout.bucketOf(from)];
+            return bound != null && Arrays.compareUnsigned(from, bound) < 0 ? bound : from;
+        }
     }
 
-    /** Called for each row of the index that was written or deleted. */
-    void changed(byte[] rowKey, boolean isDeleted) {
-        if (isDeleted) {
-            exact = false;
-        } else if (Arrays.compareUnsigned(rowKey, lowerBound) < 0) {
-            lowerBound = rowKey;
+    /** Called when the store has the batch. */
+    void written(RowBatch batch) {
+        if (batch.deletedRanges().values().stream().anyMatch(to -> RowLayout.typeOf(to) > RowLayout.EXPIRY)) {
+            cleared();
+        }
+        batch.rows().forEach((key, row) -> {
+            if (RowLayout.typeOf(key) == RowLayout.EXPIRY) {
+                changed(key, row == RowBatch.TOMBSTONE);
+            }
+        });
+    }
+
+    private synchronized void cleared() {
+        exact.clear();
+    }
+
+    private synchronized void changed(byte[] key, boolean isDeleted) {
+        int bucket = RowLayout.bucketOf(key);
+        int order = lowerBounds[bucket] == null ? 1 : Arrays.compareUnsigned(key, lowerBounds[bucket]);
+        if (isDeleted && order == 0) {
+            exact.clear(bucket);
+        } else if (!isDeleted && order < 0) {
+            lowerBounds[bucket] = key;
+            exact.set(bucket);
         }
     }
 }

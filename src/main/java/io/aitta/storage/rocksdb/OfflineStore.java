@@ -70,7 +70,10 @@ public final class OfflineStore {
 
     private final RocksDB db;
     private final ReadOptions reading = new ReadOptions().setFillCache(false).setVerifyChecksums(true);
-    private final Map<Integer, Counts> dataIds = new TreeMap<>();
+    private final List<Counts> partitions = new ArrayList<>();
+    /** Those with a valid apply state. */
+    private final TreeMap<byte[], Counts> byFirstKey = new TreeMap<>(Arrays::compareUnsigned);
+
     private final List<Problem> problems = new ArrayList<>();
     private long problemsLeftOut;
 
@@ -109,22 +112,14 @@ public final class OfflineStore {
             var store = new OfflineStore(db);
             try (store.reading;
                     RocksIterator names = db.newIterator(store.reading)) {
-                for (names.seek(RowKeys.namesStart());
-                        names.isValid() && Arrays.compareUnsigned(names.key(), RowKeys.namesEnd()) < 0;
+                for (names.seek(RowKeys.APPLY_STATES.from());
+                        names.isValid() && RowKeys.APPLY_STATES.contains(names.key());
                         names.next()) {
-                    store.ofStore(names.key(), names.value());
+                    store.applyState(names.key(), names.value());
                 }
                 names.status();
                 var applyStates = new HashMap<PartitionId, ApplyStateRecord>();
-                for (var dataId : store.dataIds.entrySet()) {
-                    byte[] row = db.get(store.reading, RowKeys.applyState(dataId.getKey()));
-                    if (row != null) {
-                        store.applyState(dataId.getValue(), row);
-                    }
-                    if (dataId.getValue().applyState != null) {
-                        applyStates.put(dataId.getValue().partition, dataId.getValue().applyState);
-                    }
-                }
+                store.byFirstKey.values().forEach(replica -> applyStates.put(replica.partition, replica.applyState));
                 return applyStates;
             }
         } catch (RocksDBException e) {
@@ -145,7 +140,7 @@ public final class OfflineStore {
             problem("", "after " + name(last), "the file is corrupt: " + e.getMessage());
         }
         var replicas = new ArrayList<Replica>();
-        for (Counts found : dataIds.values()) {
+        for (Counts found : partitions) {
             if (found.fields != found.kinds[RowLayout.FIELD]) {
                 problem(
                         found.partition,
@@ -172,66 +167,61 @@ public final class OfflineStore {
         }
     }
 
-    // ---- rows: a replica's come after the list of partitions, and its apply state before the rest --------------
+    // ---- rows: the apply states come first ----------------------------------------------------------------------
 
     private void row(byte[] key, byte[] row) throws RocksDBException {
-        if (key.length < RowKeys.FORMAT.length) {
-            problem("", name(key), "the key is too short for a row of this store");
-            return;
-        }
-        int dataId = ByteBuffer.wrap(key).getInt();
-        if (dataId == 0) {
-            ofStore(key, row);
-            return;
-        }
-        var replica = dataIds.get(dataId);
-        if (replica == null) {
-            problem("", name(key), "it belongs to number " + dataId + ", which is not in the list of partitions");
-            return;
-        }
-        replica.bytes += key.length + row.length;
-        if (Arrays.equals(key, RowKeys.applyState(dataId))) {
-            applyState(replica, row);
-        } else if (key.length <= RowKeys.GENERATION_PREFIX_BYTES || key[4] != 1) {
-            problem(replica.partition, name(key), "it is neither an apply state nor a row of data");
-        } else if (replica.applyState == null
-                || ByteBuffer.wrap(key, 5, 4).getInt() == replica.applyState.getGeneration()) {
-            data(replica, dataId, key, row);
-        }
-        // Rows of other generations are left from an unfinished snapshot transfer. They are removed when the store is
-        // opened.
-    }
-
-    private void ofStore(byte[] key, byte[] row) {
-        boolean isNumber = row.length == Integer.BYTES;
-        if (!isNumber) {
-            problem("", name(key), "it should be a number of four bytes and has " + row.length);
-        } else if (Arrays.equals(key, RowKeys.FORMAT)) {
-            int format = ByteBuffer.wrap(row).getInt();
-            if (format != RocksStore.FORMAT) {
-                problem("", "the format", "it is " + format + "; this release knows " + RocksStore.FORMAT);
+        if (Arrays.equals(key, RowKeys.FORMAT)) {
+            format(row);
+        } else if (RowKeys.APPLY_STATES.contains(key)) {
+            applyState(key, row);
+        } else if (key.length < RowKeys.DATA_ID_BYTES + RowLayout.PREFIX_BYTES || !RowKeys.DATA.contains(key)) {
+            problem("", name(key), "it is neither an apply state nor a row of data");
+        } else {
+            // Rows of no replica are left from an unfinished snapshot transfer, and removed when the store is opened.
+            var owner = byFirstKey.floorEntry(key);
+            if (owner != null && RowKeys.rowsOf(owner.getValue().applyState).contains(key)) {
+                owner.getValue().bytes += key.length + row.length;
+                data(owner.getValue(), RowKeys.withoutDataId(key), row);
             }
-        } else if (!Arrays.equals(key, RowKeys.NEXT_DATA_ID)) {
-            partition(RowKeys.nameIn(key), ByteBuffer.wrap(row).getInt());
         }
     }
 
-    private void partition(String name, int dataId) {
+    private void format(byte[] row) {
+        if (row.length != Integer.BYTES) {
+            problem("", "the format", "it should be a number of four bytes and has " + row.length);
+        } else if (ByteBuffer.wrap(row).getInt() != RocksStore.FORMAT) {
+            problem(
+                    "",
+                    "the format",
+                    "it is " + ByteBuffer.wrap(row).getInt() + "; this release knows " + RocksStore.FORMAT);
+        }
+    }
+
+    private void applyState(byte[] key, byte[] row) {
+        Counts replica;
         try {
-            var before = dataIds.put(dataId, new Counts(PartitionId.parse(name)));
-            if (before != null) {
-                problem(name, "the number " + dataId, before.partition + " has the same number");
-            }
+            replica = new Counts(RowKeys.partitionIn(key));
         } catch (IllegalArgumentException e) {
-            problem(name, "the name", "it is not the name of a partition: " + e.getMessage());
+            problem("", name(key), "it does not name a partition: " + e.getMessage());
+            return;
         }
-    }
-
-    private void applyState(Counts replica, byte[] row) {
+        partitions.add(replica);
         try {
-            replica.applyState = ApplyStateRecord.parseFrom(row);
-            version(replica, "the apply state", replica.applyState.getRecordVersion());
-        } catch (InvalidProtocolBufferException e) {
+            var applyState = ApplyStateRecord.parseFrom(row);
+            var rows = RowKeys.rowsOf(applyState);
+            var neighbor = byFirstKey.lowerEntry(rows.to());
+            if (neighbor != null
+                    && Arrays.compareUnsigned(
+                                    RowKeys.rowsOf(neighbor.getValue().applyState)
+                                            .to(),
+                                    rows.from())
+                            > 0) {
+                problem(replica.partition, "the apply state", "it claims rows of " + neighbor.getValue().partition);
+            }
+            replica.applyState = applyState;
+            byFirstKey.put(rows.from(), replica);
+            version(replica, "the apply state", applyState.getRecordVersion());
+        } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
             problem(replica.partition, "the apply state", "it does not decode: " + e.getMessage());
         }
     }
@@ -246,10 +236,9 @@ public final class OfflineStore {
         }
     }
 
-    private void data(Counts replica, int dataId, byte[] key, byte[] row) throws RocksDBException {
-        byte kind = key[RowKeys.GENERATION_PREFIX_BYTES];
-        var rest = ByteString.copyFrom(
-                key, RowKeys.GENERATION_PREFIX_BYTES + 1, key.length - RowKeys.GENERATION_PREFIX_BYTES - 1);
+    private void data(Counts replica, byte[] key, byte[] row) throws RocksDBException {
+        byte kind = RowLayout.typeOf(key);
+        var rest = RowLayout.keyIn(key);
         String where =
                 switch (kind) {
                     case RowLayout.VALUE -> "the value of key " + quoted(rest);
@@ -260,36 +249,33 @@ public final class OfflineStore {
                 };
         try {
             switch (kind) {
-                case RowLayout.VALUE -> value(replica, dataId, where, rest, StoredValue.parseFrom(row));
+                case RowLayout.VALUE -> value(replica, where, rest, StoredValue.parseFrom(row));
                 case RowLayout.FIELD -> StoredField.parseFrom(row);
                 case RowLayout.SESSION -> StoredSession.parseFrom(row);
-                case RowLayout.EXPIRY -> RowKeys.leadingLong(rest);
+                case RowLayout.EXPIRY -> ExpiryEntry.of(key);
                 default -> {
                     problem(replica.partition, where, "there is no kind " + kind + " of rows");
                     return;
                 }
             }
             replica.kinds[kind]++;
-        } catch (InvalidProtocolBufferException | StoreException e) {
+        } catch (InvalidProtocolBufferException | IndexOutOfBoundsException e) {
             problem(replica.partition, where, "it does not decode: " + e.getMessage());
         }
     }
 
-    private void value(Counts replica, int dataId, String where, ByteString key, StoredValue value)
-            throws RocksDBException {
+    private void value(Counts replica, String where, ByteString key, StoredValue value) throws RocksDBException {
         replica.fields += value.getFields();
-        if (replica.applyState != null
-                && Long.compareUnsigned(value.getVersion(), replica.applyState.getRevision()) > 0) {
+        if (Long.compareUnsigned(value.getVersion(), replica.applyState.getRevision()) > 0) {
             problem(
                     replica.partition,
                     where,
                     "its version is " + value.getVersion() + ", and only " + replica.applyState.getRevision()
                             + " writes were applied");
         }
-        if (replica.applyState != null && value.getExpiresAtMillis() != 0) {
-            var indexed = RowKeys.join(
-                    RowKeys.generationStart(dataId, replica.applyState.getGeneration()),
-                    new ExpiryEntry(value.getExpiresAtMillis(), key).rowKey());
+        if (value.getExpiresAtMillis() != 0) {
+            var indexed = RowKeys.row(
+                    replica.applyState.getDataId(), new ExpiryEntry(value.getExpiresAtMillis(), key).rowKey());
             if (db.get(reading, indexed) == null) {
                 problem(
                         replica.partition,

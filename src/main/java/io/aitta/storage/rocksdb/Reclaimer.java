@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * thread only lives while there is something to do. If a compaction fails, RocksDB's own compaction does the same
  * later.
  *
- * <p>At most one range waits for each dropped partition and each replaced generation.
+ * <p>At most one range waits for each dropped partition and each snapshot.
  */
 public final class Reclaimer {
     private static final Logger log = LoggerFactory.getLogger(Reclaimer.class);

@@ -1,6 +1,7 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowReader;
 import io.aitta.kv.Value;
@@ -27,7 +28,18 @@ public interface ReplicaStore {
     RowReader rows();
 
     /**
-     * Applies a data entry: writes its rows and the apply state in one batch, and reads nothing.
+     * Sets the slots that the partition had before its first entry. Without this call they are all slots.
+     *
+     * @throws IllegalStateException if an entry has been applied
+     */
+    void bootstrap(SlotRange slots);
+
+    /**
+     * Applies a data entry: writes its rows and the apply state in one batch.
+     *
+     * <p>For a split, that batch also creates the child in the {@link Store}, with the same apply state but for its
+     * slots, and with a copy of the sessions. No other row moves. If the store has the child already, it is left as it
+     * is, and the departing rows are deleted.
      *
      * @param index the log index of the entry, which must be the next after the apply state's
      * @param entry a serialized {@code aitta.record.v1.Effects}
@@ -49,6 +61,7 @@ public interface ReplicaStore {
 
     /**
      * Serves gets as of one point in time, in order. Values that expired at or before {@code nowMillis} are absent.
+     * The outcomes are valid only for keys that the replica still owns after the call.
      *
      * @throws StoreException if a value is corrupt
      */
@@ -59,15 +72,20 @@ public interface ReplicaStore {
      */
     View view();
 
+    /** Like {@link #view}, but it fills the block cache, which pays if it seeks much and reads little. */
+    default View cachingView() {
+        return view();
+    }
+
     /**
-     * Estimates how many keys there are in a span, and how large they and their values are, without the fields of
+     * Estimates how many keys are selected, and how large they and their values are, without the fields of
      * hashes.
      *
      * @param nowMillis keys that expired at or before this time are omitted if all keys are counted
      * @return exact up to 10,000 keys. Above that, the error is mostly below a third if sizes are similar everywhere.
      *     Overwritten or removed rows count until they are compacted
      */
-    Estimate estimate(KeySpan span, long nowMillis);
+    Estimate estimate(Selection selection, long nowMillis);
 
     /**
      * The approximate size of a snapshot in bytes. No rows are read for this, so removed ones count until they are
@@ -93,7 +111,7 @@ public interface ReplicaStore {
         ApplyStateRecord applyState();
 
         /**
-         * Reads keys in order, with their values.
+         * Reads keys with their values.
          *
          * @param after start after this key; null to start with the span
          * @param wanted keys for which this is false are skipped
@@ -103,7 +121,7 @@ public interface ReplicaStore {
          * @param nowMillis keys that expired at or before this time are skipped
          */
         Page scan(
-                KeySpan span,
+                Selection selection,
                 ByteString after,
                 Predicate<ByteString> wanted,
                 int maxRows,
@@ -112,7 +130,7 @@ public interface ReplicaStore {
                 long nowMillis);
 
         /**
-         * Reads all fields of hashes, then all keys, each in order. Expired ones are included.
+         * Reads all fields of hashes, then all keys, each bucket by bucket. Expired ones are included.
          *
          * @param after the {@code next} of the previous page; null to start with the first row
          * @param maxRows at least 1
@@ -138,6 +156,21 @@ public interface ReplicaStore {
 
         @Override
         void close();
+    }
+
+    /**
+     * The keys of a span in the buckets of some slots, as far as the replica owns them.
+     *
+     * @param ordered whether to read them in key order. Otherwise they come by bucket and then by key, which is faster
+     */
+    record Selection(KeySpan span, SlotRange slots, boolean ordered) {
+        public static Selection of(KeySpan span) {
+            return new Selection(span, span.slots(), false);
+        }
+
+        public Selection inKeyOrder() {
+            return new Selection(span, slots, true);
+        }
     }
 
     /**
@@ -182,7 +215,7 @@ public interface ReplicaStore {
         /**
          * Atomically replaces the live data with the staged rows. They are durable on return.
          *
-         * @param applyState the complete apply state of the snapshot; only its generation is ignored
+         * @param applyState the complete apply state of the snapshot; only its data id is ignored
          * @throws IllegalStateException if the last chunk was not written, or the staging has ended
          */
         void install(ApplyStateRecord applyState);

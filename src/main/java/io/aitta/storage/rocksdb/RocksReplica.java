@@ -1,16 +1,18 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.ApplyStates;
 import io.aitta.kv.EffectsCodec;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.Queries;
 import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowReader;
+import io.aitta.kv.SlotRanges;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.raft.Membership;
 import java.util.ArrayList;
@@ -18,7 +20,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.StampedLock;
 import java.util.function.BiPredicate;
@@ -27,61 +29,36 @@ import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
 /**
- * The rows of one replica in RocksDB. The apply state ({@code ApplyStateRecord}) holds the applied index and the
- * generation of the valid rows. It is written in the same write batch as the data. A snapshot is written under the next
- * generation, and becomes valid when one write batch changes the apply state.
+ * The rows of one replica in RocksDB. The apply state holds the applied index, and says where the rows are
+ * ({@link RowKeys}). It is written in the same write batch as the data.
  *
- * <p>One thread applies entries and stages snapshots, any thread reads. Only {@link Snapshot#install} and {@link #drop}
- * remove rows that readers may use. They hold the write lock briefly, and a read that overlaps with them is repeated.
+ * <p>One thread applies entries and stages snapshots, any thread reads. Only a split, {@link #switchTo} and {@link #drop}
+ * take away rows that readers may use. They hold the write lock briefly, and a read that overlaps with them is repeated.
  */
 final class RocksReplica implements ReplicaStore {
-    static final ApplyStateRecord NOTHING_APPLIED =
-            ApplyStateRecord.newBuilder().setRecordVersion(Rows.RECORD_VERSION).build();
-
     private final PartitionId partition;
-    private final int dataId;
+    private final byte[] applyStateKey;
+    private final RocksStore store;
     private final Engine engine;
-    private final Set<RowSnapshot> openSnapshots;
     private final StampedLock rows = new StampedLock();
+    private final AtomicReference<Staging> staging = new AtomicReference<>();
     private volatile ApplyStateRecord applyState;
+    private volatile ExpiryIndex expiry = new ExpiryIndex();
     private volatile boolean dropped;
 
-    private volatile Snapshot staging;
-
-    private final ExpiryIndex expiry = new ExpiryIndex();
-    /** Held while the apply state changes, and while a snapshot is staged. */
+    /** Held while the apply state changes, unless the write lock is. */
     private final ReentrantLock applyLock = new ReentrantLock();
 
-    /** Deletes any rows left over from an incomplete snapshot. The caller must be inside the {@link CloseGuard}. */
-    RocksReplica(PartitionId partition, int dataId, Engine engine, Set<RowSnapshot> openSnapshots)
-            throws RocksDBException {
+    RocksReplica(PartitionId partition, ApplyStateRecord applyState, RocksStore store, Engine engine) {
         this.partition = partition;
-        this.dataId = dataId;
+        this.applyStateKey = RowKeys.applyState(partition);
+        this.applyState = applyState;
+        this.store = store;
         this.engine = engine;
-        this.openSnapshots = openSnapshots;
-
-        var row = engine.get(RowKeys.applyState(dataId));
-        applyState = row == null ? NOTHING_APPLIED : Rows.parse(ApplyStateRecord.parser(), row);
-        if (applyState.getRecordVersion() != Rows.RECORD_VERSION) {
-            throw new StoreException(engine + " has an apply state of record version "
-                    + Integer.toUnsignedString(applyState.getRecordVersion()) + " for " + partition
-                    + "; this release knows "
-                    + Rows.RECORD_VERSION);
-        }
-        removeLeftovers();
     }
 
-    private void removeLeftovers() throws RocksDBException {
-        var from = RowKeys.generationEnd(dataId, applyState.getGeneration());
-        var to = RowKeys.dataIdEnd(dataId);
-        if (engine.visit(engine.newest(), from, to, row -> false)) {
-            removeRange(from, to);
-        }
-    }
-
-    /** The id that prefixes all of this replica's row keys. */
-    int dataId() {
-        return dataId;
+    PartitionId partition() {
+        return partition;
     }
 
     @Override
@@ -91,8 +68,7 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public RowReader rows() {
-        return new GenerationReader(
-                engine, engine.newest(), RowKeys.generationStart(dataId, applyState.getGeneration())) {
+        return new RocksRows(engine, engine.newest(), applyState.getDataId()) {
             @Override
             public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
                 byte[] first = expiry.skipTombstones(from);
@@ -102,35 +78,86 @@ final class RocksReplica implements ReplicaStore {
     }
 
     @Override
-    public void apply(long index, long term, byte[] entry) {
-        var effects = EffectsCodec.decode(entry);
-        var rows = RowLayout.rowsOf(effects);
-        withApplyLock("apply an entry", () -> {
-            var next = nextApplyState(index, term)
-                    .setTimestampMillis(effects.getTimestampMillis())
-                    .setRevision(effects.getRevision())
-                    .setSessionFloorMillis(effects.getSessionFloorMillis())
-                    .build();
-            try (var batch = new WriteBatch()) {
-                batch.put(RowKeys.applyState(dataId), next.toByteArray());
-                add(rows, batch);
-                engine.write(batch);
+    public void bootstrap(SlotRange slots) {
+        withApplyLock("bootstrap a replica", () -> {
+            if (applyState.getAppliedIndex() > 0) {
+                throw new IllegalStateException(partition + " has applied entries, so only its log changes its slots");
             }
-            rows.rows()
-                    .subMap(RowLayout.start(RowLayout.EXPIRY), RowLayout.end(RowLayout.EXPIRY))
-                    .forEach((key, row) -> expiry.changed(key, row == RowBatch.TOMBSTONE));
-            applyState = next;
+            move(applyState.toBuilder().setSlots(SlotRanges.encode(slots)).build());
             return null;
         });
     }
 
+    @Override
+    public void apply(long index, long term, byte[] entry) {
+        var effects = EffectsCodec.decode(entry);
+        if (effects.hasSplit()) {
+            engine.guard().inside("split a replica", () -> {
+                split(index, term, effects);
+                return null;
+            });
+            return;
+        }
+        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));
+        withApplyLock("apply an entry", () -> {
+            try (var batch = new WriteBatch()) {
+                add(written, batch);
+                move(ApplyStates.advance(nextApplyState(index, term), effects).build(), batch);
+            }
+            expiry.written(written);
+            return null;
+        });
+    }
+
+    private void split(long index, long term, Effects effects) throws RocksDBException {
+        var child = new PartitionId(
+                partition.table(), partition.tableEpoch(), effects.getSplit().getChild());
+        var departing = SlotRanges.decode(effects.getSplit().getSlots());
+        var departingRows = RowKeys.rowsOf(applyState.getDataId(), departing);
+        var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));
+        long stamp = rows.writeLock();
+        try (var batch = new WriteBatch()) {
+            requireThere();
+            var next = ApplyStates.advance(nextApplyState(index, term), effects).build();
+            add(written, batch);
+            boolean isCreated = store.addIfAbsent(child, () -> {
+                var born = next.toBuilder()
+                        .setSlots(SlotRanges.encode(departing))
+                        .clearLeaving()
+                        .build();
+                add(copyOfSessions(written.over(rows()), departing.firstBucket()), batch);
+                batch.put(RowKeys.applyState(child), born.toByteArray());
+                move(next, batch);
+                return born;
+            });
+            if (isCreated) {
+                return;
+            }
+            batch.deleteRange(departingRows.from(), departingRows.to());
+            move(next, batch);
+        } finally {
+            rows.unlockWrite(stamp);
+        }
+        engine.flush();
+        engine.reclaim(departingRows);
+    }
+
+    private RowBatch copyOfSessions(RowReader from, int toBucket) {
+        var copy = new RowBatch();
+        RowLayout.visitSessions(
+                from,
+                SlotRanges.of(applyState),
+                (key, row) -> copy.put(RowLayout.row(toBucket, RowLayout.SESSION, RowLayout.keyIn(key)), row));
+        return copy;
+    }
+
     private void add(RowBatch rows, WriteBatch batch) throws RocksDBException {
-        byte[] prefix = RowKeys.generationStart(dataId, applyState.getGeneration());
+        int dataId = applyState.getDataId();
         for (var range : rows.deletedRanges().entrySet()) {
-            batch.deleteRange(RowKeys.join(prefix, range.getKey()), RowKeys.join(prefix, range.getValue()));
+            batch.deleteRange(RowKeys.row(dataId, range.getKey()), RowKeys.row(dataId, range.getValue()));
         }
         for (var row : rows.rows().entrySet()) {
-            byte[] key = RowKeys.join(prefix, row.getKey());
+            byte[] key = RowKeys.row(dataId, row.getKey());
             if (row.getValue() == RowBatch.TOMBSTONE) {
                 batch.delete(key);
             } else {
@@ -159,10 +186,15 @@ final class RocksReplica implements ReplicaStore {
     }
 
     private void move(ApplyStateRecord next) throws RocksDBException {
-        try (var changes = new WriteBatch()) {
-            changes.put(RowKeys.applyState(dataId), next.toByteArray());
-            engine.write(changes);
+        try (var batch = new WriteBatch()) {
+            move(next, batch);
         }
+    }
+
+    /** Writes a batch together with the next apply state. */
+    private void move(ApplyStateRecord next, WriteBatch batch) throws RocksDBException {
+        batch.put(applyStateKey, next.toByteArray());
+        engine.write(batch);
         applyState = next;
     }
 
@@ -184,9 +216,9 @@ final class RocksReplica implements ReplicaStore {
             if (!gets.stream().allMatch(Queries::needsOnlyValue)) {
                 return getOneByOne(gets, nowMillis);
             }
-            int generation = applyState.getGeneration();
+            int dataId = applyState.getDataId();
             var rowKeys = new ArrayList<byte[]>(gets.size());
-            gets.forEach(get -> rowKeys.add(RowKeys.row(dataId, generation, RowLayout.VALUE, get.getKey())));
+            gets.forEach(get -> rowKeys.add(RowKeys.row(dataId, RowLayout.value(get.getKey()))));
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             var rows = new ArrayList<>(engine.get(rowKeys));
             for (int i = 0; i < rows.size(); i++) {
@@ -204,10 +236,10 @@ final class RocksReplica implements ReplicaStore {
      * rows whose files are removed, but {@link #reading} then repeats the read.
      */
     private List<GetOutcome> getOneByOne(List<GetOperation> gets, long nowMillis) throws RocksDBException {
-        int generation = applyState.getGeneration();
+        int dataId = applyState.getDataId();
         var snapshot = engine.db().getSnapshot();
         try (var options = new ReadOptions().setSnapshot(snapshot)) {
-            var reader = new GenerationReader(engine, options, RowKeys.generationStart(dataId, generation));
+            var reader = new RocksRows(engine, options, dataId);
             return gets.stream()
                     .map(get -> Queries.serve(get, reader, nowMillis))
                     .toList();
@@ -218,190 +250,81 @@ final class RocksReplica implements ReplicaStore {
 
     @Override
     public View view() {
-        return changing("begin a view", () -> {
-            var snapshot = new RowSnapshot(engine, dataId, true);
-            openSnapshots.add(snapshot);
-            return new RocksView(engine.guard(), snapshot, openSnapshots::remove);
-        });
+        return changing("begin a view", () -> store.viewOf(new RowSnapshot(engine, partition, false)));
     }
 
     @Override
-    public Estimate estimate(KeySpan span, long nowMillis) {
-        return changing("estimate a size", () -> {
-            try (var snapshot = rowSnapshot()) {
-                return SpanEstimate.of(engine, dataId, snapshot, span, nowMillis);
+    public View cachingView() {
+        return changing("begin a view", () -> store.viewOf(new RowSnapshot(engine, partition, true)));
+    }
+
+    @Override
+    public Estimate estimate(Selection selection, long nowMillis) {
+        return engine.guard().inside("estimate a size", () -> {
+            try (var snapshot = changing("estimate a size", () -> new RowSnapshot(engine, partition, true))) {
+                return SpanEstimate.of(engine, snapshot, selection, nowMillis);
             }
         });
     }
 
     @Override
     public long snapshotBytes() {
-        return changing("estimate the size of a snapshot", () -> {
-            int generation = applyState.getGeneration();
-            return Engine.between(
-                    List.of(RowKeys.generationStart(dataId, generation), RowKeys.generationEnd(dataId, generation)),
-                    ranges -> {
-                        long inFiles = engine.approximateFileBytes(ranges)[0];
-                        long inMemory = engine.approximateSizes(ranges)[0] - inFiles;
-                        return inMemory + Math.round(inFiles / engine.filesToRows());
-                    });
-        });
+        return changing(
+                "estimate the size of a snapshot",
+                () -> Engine.withRanges(List.of(RowKeys.rowsOf(applyState)), ranges -> {
+                    long inFiles = engine.approximateFileBytes(ranges)[0];
+                    long inMemory = engine.approximateSizes(ranges)[0] - inFiles;
+                    return inMemory + Math.round(inFiles / engine.filesToRows());
+                }));
     }
 
     @Override
     public OptionalLong nextExpiryMillis() {
-        if (expiry.isExact()) {
-            return expiry.next();
-        }
-        return withApplyLock("read what expires next", () -> {
-            try (var snapshot = rowSnapshot()) {
-                expiry.find(snapshot);
-            }
-            return expiry.next();
-        });
-    }
-
-    /** A short-lived snapshot. */
-    private RowSnapshot rowSnapshot() throws RocksDBException {
-        return new RowSnapshot(engine, dataId, false);
+        return changing("read what expires next", () -> expiry.next(rows(), SlotRanges.of(applyState)));
     }
 
     @Override
     public Staging stage() {
-        return withApplyLock("begin to stage a snapshot", () -> {
-            if (staging != null) {
-                removeRange(stagedStart(), stagedEnd());
-            }
-            staging = new Snapshot();
-            return staging;
-        });
+        requireThere();
+        var next = new StagedSnapshot(engine, this, store.newDataId());
+        replaceStaging(next);
+        return next;
     }
 
-    /** A snapshot that is being received. Its rows have the replica's next generation. Used by one thread. */
-    private final class Snapshot implements Staging {
-        private boolean isComplete;
-        private boolean hasRows;
-
-        @Override
-        public void write(Chunk chunk) {
-            var received = Rows.rowsIn(chunk);
-            // A new staging area can replace this one at any time. The lock keeps our rows from ending up in it.
-            withApplyLock("write a part of a snapshot", () -> {
-                requireCurrent();
-                hasRows = true;
-                var prefix = stagedStart();
-                try (var changes = new WriteBatch()) {
-                    for (SnapshotRow row : received) {
-                        changes.put(
-                                RowKeys.join(prefix, row.getKey().toByteArray()),
-                                row.getRow().toByteArray());
-                    }
-                    engine.write(changes);
-                }
-                return null;
-            });
-            if (chunk.isLast()) {
-                // Flush now, so that the flush in install(), which blocks the replica thread, has little to do.
-                engine.guard().inside("flush a snapshot", () -> {
-                    engine.flush();
-                    return null;
-                });
-                isComplete = true;
-            }
-        }
-
-        @Override
-        public void install(ApplyStateRecord of) {
-            if (!isComplete) {
-                throw new IllegalStateException("the last chunk of the snapshot has not been written yet");
-            }
-            engine.guard().inside("install a snapshot", () -> {
-                requireThere();
-                requireCurrent();
-                int old = applyState.getGeneration();
-                var oldStart = RowKeys.generationStart(dataId, old);
-                var oldEnd = RowKeys.generationEnd(dataId, old);
-                switchTo(of.toBuilder()
-                        .setRecordVersion(Rows.RECORD_VERSION)
-                        .setGeneration(old + 1)
-                        // The source may have started removing its replica.
-                        .clearLeaving()
-                        .build());
-                engine.flush();
-                engine.reclaim(oldStart, oldEnd);
-                return null;
-            });
-        }
-
-        @Override
-        public void discard() {
-            withApplyLock("discard a snapshot", () -> {
-                if (staging == this) {
-                    if (hasRows) {
-                        // No flush is needed: rows that a crash brings back are removed when the store is opened.
-                        engine.reclaim(stagedStart(), stagedEnd());
-                    }
-                    staging = null;
-                }
-                return null;
-            });
-        }
-
-        private void requireCurrent() {
-            if (staging != this) {
-                throw new IllegalStateException(
-                        "this staging for " + partition + " is over: installed, discarded, or another one was begun");
-            }
-        }
+    private void replaceStaging(Staging nextOrNull) {
+        Optional.ofNullable(staging.getAndSet(nextOrNull)).ifPresent(Staging::discard);
     }
 
-    private void switchTo(ApplyStateRecord next) throws RocksDBException {
+    /** Makes the rows of a snapshot valid. Deletes all previous rows, and returns their range. Called inside the guard. */
+    RowKeys.Range switchTo(ApplyStateRecord next) throws RocksDBException {
         long stamp = rows.writeLock();
-        try (var changes = new WriteBatch()) {
+        try (var batch = new WriteBatch()) {
             requireThere();
-            changes.put(RowKeys.applyState(dataId), next.toByteArray());
-            changes.deleteRange(
-                    RowKeys.generationStart(dataId, applyState.getGeneration()),
-                    RowKeys.generationEnd(dataId, applyState.getGeneration()));
-            engine.write(changes);
-            applyState = next;
-
-            staging = null;
-            expiry.forget();
+            var replaced = RowKeys.rowsOf(applyState);
+            batch.deleteRange(replaced.from(), replaced.to());
+            move(next, batch);
+            expiry = new ExpiryIndex();
+            return replaced;
         } finally {
             rows.unlockWrite(stamp);
         }
     }
 
-    /** Called inside the guard. {@code changes} removes the partition's name; the rows go in the same write batch. */
-    void drop(WriteBatch changes) throws RocksDBException {
-        var from = RowKeys.dataIdStart(dataId);
-        var to = RowKeys.dataIdEnd(dataId);
+    /** Called inside the guard. */
+    void drop() throws RocksDBException {
         long stamp = rows.writeLock();
-        try {
-            changes.deleteRange(from, to);
-            engine.write(changes);
+        var owned = RowKeys.rowsOf(applyState);
+        try (var batch = new WriteBatch()) {
+            batch.delete(applyStateKey);
+            batch.deleteRange(owned.from(), owned.to());
+            engine.write(batch);
             dropped = true;
         } finally {
             rows.unlockWrite(stamp);
         }
+        replaceStaging(null);
         engine.flush();
-        engine.reclaim(from, to);
-    }
-
-    private byte[] stagedStart() {
-        return RowKeys.generationStart(dataId, applyState.getGeneration() + 1);
-    }
-
-    private byte[] stagedEnd() {
-        return RowKeys.generationEnd(dataId, applyState.getGeneration() + 1);
-    }
-
-    private void removeRange(byte[] from, byte[] to) throws RocksDBException {
-        try (var changes = new WriteBatch()) {
-            changes.deleteRange(from, to);
-            engine.write(changes);
-        }
+        engine.reclaim(owned);
     }
 
     /** Runs an action while preventing the rows from being removed. Does not block readers. */
@@ -453,7 +376,7 @@ final class RocksReplica implements ReplicaStore {
         return dropped;
     }
 
-    private void requireThere() {
+    void requireThere() {
         if (dropped) {
             throw new StoreException("the replica of " + partition + " was dropped from this node");
         }

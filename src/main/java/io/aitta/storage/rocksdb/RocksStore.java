@@ -1,14 +1,18 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -20,12 +24,12 @@ import org.rocksdb.WriteBatch;
  */
 public final class RocksStore implements Store {
     /** The version of the on-disk format. A store of another version is rejected. */
-    static final int FORMAT = 4;
+    static final int FORMAT = 5;
 
     private final Engine engine;
     private final Map<PartitionId, RocksReplica> replicas = new ConcurrentHashMap<>();
     private final Set<RowSnapshot> openSnapshots = ConcurrentHashMap.newKeySet();
-    private int nextDataId = 1;
+    private final AtomicInteger lastDataId = new AtomicInteger();
 
     private RocksStore(Engine engine) {
         this.engine = engine;
@@ -75,7 +79,6 @@ public final class RocksStore implements Store {
         if (format == null) {
             try (var changes = new WriteBatch()) {
                 changes.put(RowKeys.FORMAT, toBytes(FORMAT));
-                changes.put(RowKeys.NEXT_DATA_ID, toBytes(nextDataId));
                 engine.write(changes);
             }
             return;
@@ -84,38 +87,83 @@ public final class RocksStore implements Store {
             throw new StoreException(engine + " has format " + toInt(format) + ", and this release reads " + FORMAT
                     + " only. Run the release that wrote it, export the tables, and import them into a new cluster");
         }
-        nextDataId = toInt(engine.get(RowKeys.NEXT_DATA_ID));
-        engine.visit(engine.newest(), RowKeys.namesStart(), RowKeys.namesEnd(), name -> {
-            add(PartitionId.parse(RowKeys.nameIn(name.key())), toInt(name.value()));
+        engine.visit(engine.newest(), RowKeys.APPLY_STATES.from(), RowKeys.APPLY_STATES.to(), row -> {
+            load(RowKeys.partitionIn(row.key()), Rows.parse(ApplyStateRecord.parser(), row.value()));
             return true;
         });
+        removeLeftovers();
     }
 
-    private RocksReplica add(PartitionId partition, int dataId) throws RocksDBException {
-        var replica = new RocksReplica(partition, dataId, engine, openSnapshots);
-        replicas.put(partition, replica);
-        return replica;
+    private void load(PartitionId partition, ApplyStateRecord applyState) {
+        if (applyState.getRecordVersion() != Rows.RECORD_VERSION) {
+            throw new StoreException(engine + " has an apply state of record version "
+                    + Integer.toUnsignedString(applyState.getRecordVersion()) + " for " + partition
+                    + "; this release knows " + Rows.RECORD_VERSION);
+        }
+        lastDataId.accumulateAndGet(applyState.getDataId(), Math::max);
+        replicas.put(partition, new RocksReplica(partition, applyState, this, engine));
+    }
+
+    /** Removes the rows of no replica, as from an incomplete snapshot. Their data ids may then be used again. */
+    private void removeLeftovers() throws RocksDBException {
+        var owned = new TreeMap<byte[], byte[]>(Arrays::compareUnsigned);
+        replicas.values().stream()
+                .map(replica -> RowKeys.rowsOf(replica.applyState()))
+                .forEach(range -> owned.put(range.from(), range.to()));
+        owned.put(RowKeys.DATA.to(), RowKeys.DATA.to());
+        byte[] from = RowKeys.DATA.from();
+        for (var next : owned.entrySet()) {
+            if (!Arrays.equals(from, next.getKey())
+                    && engine.visit(engine.newest(), from, next.getKey(), row -> false)) {
+                engine.reclaim(new RowKeys.Range(from, next.getKey()));
+            }
+            from = next.getValue();
+        }
+    }
+
+    int newDataId() {
+        return lastDataId.incrementAndGet();
     }
 
     @Override
     public ReplicaStore replica(PartitionId partition) {
-        var existing = replicas.get(partition);
-        return existing != null ? existing : make(partition);
+        RocksReplica replica;
+        while ((replica = replicas.get(partition)) == null) {
+            engine.guard().inside("create a replica", () -> addIfAbsent(partition, () -> writeEmpty(partition)));
+        }
+        return replica;
     }
 
-    private synchronized ReplicaStore make(PartitionId partition) {
-        var existing = replicas.get(partition);
-        if (existing != null) {
-            return existing;
+    private ApplyStateRecord writeEmpty(PartitionId partition) throws RocksDBException {
+        var empty = ApplyStateRecord.newBuilder()
+                .setRecordVersion(Rows.RECORD_VERSION)
+                .setDataId(newDataId())
+                .build();
+        try (var batch = new WriteBatch()) {
+            batch.put(RowKeys.applyState(partition), empty.toByteArray());
+            engine.write(batch);
         }
-        return engine.guard().inside("create a replica", () -> {
-            try (var changes = new WriteBatch()) {
-                changes.put(RowKeys.name(partition.toString()), toBytes(nextDataId));
-                changes.put(RowKeys.NEXT_DATA_ID, toBytes(nextDataId + 1));
-                engine.write(changes);
-            }
-            return add(partition, nextDataId++);
-        });
+        return empty;
+    }
+
+    /**
+     * Creates a replica, unless it exists. Called inside the guard.
+     *
+     * @param write writes its apply state, and returns it
+     */
+    synchronized boolean addIfAbsent(PartitionId partition, CloseGuard.Action<ApplyStateRecord> write)
+            throws RocksDBException {
+        if (replicas.containsKey(partition)) {
+            return false;
+        }
+        replicas.put(partition, new RocksReplica(partition, write.run(), this, engine));
+        return true;
+    }
+
+    /** A view that is closed with the store at the latest. */
+    ReplicaStore.View viewOf(RowSnapshot snapshot) {
+        openSnapshots.add(snapshot);
+        return new RocksView(engine.guard(), snapshot, openSnapshots::remove);
     }
 
     @Override
@@ -147,9 +195,8 @@ public final class RocksStore implements Store {
 
     private void drop(PartitionId partition, RocksReplica existing) {
         engine.guard().inside("drop a replica", () -> {
-            try (var changes = new WriteBatch()) {
-                changes.delete(RowKeys.name(partition.toString()));
-                existing.drop(changes);
+            try {
+                existing.drop();
             } finally {
                 if (existing.isDropped()) {
                     replicas.remove(partition);
@@ -208,9 +255,8 @@ public final class RocksStore implements Store {
         return engine.guard().inside("report the sizes of its replicas", () -> {
             var bytes = new HashMap<PartitionId, Long>();
             for (var replica : replicas.entrySet()) {
-                int dataId = replica.getValue().dataId();
-                var keys = List.of(RowKeys.dataIdStart(dataId), RowKeys.dataIdEnd(dataId));
-                bytes.put(replica.getKey(), Engine.between(keys, engine::approximateSizes)[0]);
+                var keys = List.of(RowKeys.rowsOf(replica.getValue().applyState()));
+                bytes.put(replica.getKey(), Engine.withRanges(keys, engine::approximateSizes)[0]);
             }
             return bytes;
         });

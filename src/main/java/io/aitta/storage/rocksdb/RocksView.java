@@ -5,12 +5,14 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.FieldKey;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowLayout;
+import io.aitta.kv.SlotRanges;
 import io.aitta.kv.Value;
 import io.aitta.kv.ValueTypes;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredField;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.util.ArrayList;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -23,7 +25,6 @@ final class RocksView implements ReplicaStore.View {
     static final int READ_BYTES = 16 << 20;
 
     private static final byte[] NO_BYTES = {};
-    private static final byte[] FIRST_ROW = {};
 
     private final CloseGuard guard;
     private final RowSnapshot snapshot;
@@ -44,25 +45,22 @@ final class RocksView implements ReplicaStore.View {
 
     @Override
     public ReplicaStore.Page scan(
-            KeySpan span,
+            Selection selection,
             ByteString after,
             Predicate<ByteString> wanted,
             int maxRows,
             int maxBytes,
             boolean keysOnly,
             long nowMillis) {
-        var rest = after == null ? span : span.intersection(new KeySpan(RowKeys.after(after), ByteString.EMPTY));
+        var scan = new BucketScan(snapshot, RowLayout.VALUE, selection, after == null ? null : RowLayout.value(after));
         return guard.inside("scan", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
             long readBytes = 0;
             int passedOver = 0;
             ByteString last = null;
-            for (snapshot.seek(RowLayout.VALUE, rest.from()); snapshot.isAt(RowLayout.VALUE); snapshot.next()) {
-                var key = snapshot.row();
-                if (!rest.contains(key)) {
-                    break;
-                }
+            while (scan.next()) {
+                var key = RowLayout.keyIn(snapshot.rowKey());
                 boolean isFull = rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes;
                 if (isFull || passedOver == PASSED_OVER || readBytes >= READ_BYTES) {
                     return new ReplicaStore.Page(rows, last);
@@ -88,28 +86,28 @@ final class RocksView implements ReplicaStore.View {
         return guard.inside("read everything", () -> {
             var rows = new ArrayList<ReplicaStore.Row>();
             long bytes = 0;
-            ByteString last = null;
-            snapshot.seek(
-                    after == null
-                            ? new byte[] {RowLayout.FIELD}
-                            : RowKeys.after(after).toByteArray());
-            for (; snapshot.isAt(RowLayout.FIELD) || snapshot.isAt(RowLayout.VALUE); snapshot.next()) {
-                if (rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes) {
-                    return new ReplicaStore.Page(rows, last);
+            byte[] last = after == null ? null : after.toByteArray();
+            for (byte type = last == null ? RowLayout.FIELD : RowLayout.typeOf(last); type <= RowLayout.VALUE; type++) {
+                boolean resumes = last != null && RowLayout.typeOf(last) == type;
+                var scan = new BucketScan(snapshot, type, Selection.of(KeySpan.ALL), resumes ? last : null);
+                while (scan.next()) {
+                    if (rows.size() >= maxRows || !rows.isEmpty() && bytes >= maxBytes) {
+                        return new ReplicaStore.Page(rows, ByteString.copyFrom(last));
+                    }
+                    last = snapshot.rowKey();
+                    var row = type == RowLayout.FIELD
+                            ? field()
+                            : new ReplicaStore.Row(RowLayout.keyIn(last), value(snapshot.value(), false));
+                    rows.add(row);
+                    bytes += last.length + row.value().bytes().length;
                 }
-                last = snapshot.typedRow();
-                var row = snapshot.isAt(RowLayout.FIELD)
-                        ? field()
-                        : new ReplicaStore.Row(snapshot.row(), value(snapshot.value(), false));
-                rows.add(row);
-                bytes += last.size() + row.value().bytes().length;
             }
             return new ReplicaStore.Page(rows, null);
         });
     }
 
     private ReplicaStore.Row field() {
-        var field = FieldKey.of(snapshot.row());
+        var field = FieldKey.of(RowLayout.keyIn(snapshot.rowKey()));
         var stored = Rows.parse(StoredField.parser(), snapshot.value());
         return new ReplicaStore.Row(
                 field.key(), field.name(), new Value(stored.getValue().toByteArray(), 0, 0));
@@ -130,11 +128,11 @@ final class RocksView implements ReplicaStore.View {
     @Override
     public ReplicaStore.Chunk next(byte[] afterRow, int maxBytes) {
         return guard.inside("read a snapshot", () -> {
-            snapshot.seek(afterRow == null ? FIRST_ROW : RowLayout.after(afterRow));
+            seekAfter(afterRow);
             var chunk = new ArrayList<SnapshotRow>();
             long bytes = 0;
             while (snapshot.isAtRow()) {
-                var key = snapshot.typedRow();
+                var key = UnsafeByteOperations.unsafeWrap(snapshot.rowKey());
                 var row = snapshot.value();
                 bytes += key.size() + row.length;
                 // A large row is sent alone, because it may only just fit into a message.
@@ -155,16 +153,25 @@ final class RocksView implements ReplicaStore.View {
     public boolean readInto(ContentDigest digest, int maxBytes) {
         return guard.inside("read a snapshot", () -> {
             if (!isBegun) {
-                snapshot.seek(FIRST_ROW);
+                seekAfter(null);
                 isBegun = true;
             }
             long until = digest.bytes() + maxBytes;
             while (digest.bytes() < until && snapshot.isAtRow()) {
-                digest.add(snapshot.typedRow(), snapshot.value());
+                digest.add(snapshot.rowKey(), snapshot.value());
                 snapshot.next();
             }
             return snapshot.isAtRow();
         });
+    }
+
+    /** Starts to iterate over the rows of all types. */
+    private void seekAfter(byte[] rowKeyOrNull) {
+        var slots = SlotRanges.of(applyState());
+        byte[] from = rowKeyOrNull == null
+                ? RowLayout.start(slots.firstBucket(), RowLayout.SESSION)
+                : RowLayout.after(rowKeyOrNull);
+        snapshot.seek(from, slots.lastBucket(), RowLayout.EXPIRY);
     }
 
     @Override

@@ -64,16 +64,16 @@ final class Rows {
     }
 
     private static void requireRowKey(ByteString key) {
-        int least = key.isEmpty()
+        int least = key.size() < RowLayout.PREFIX_BYTES
                 ? Integer.MAX_VALUE
-                : switch (key.byteAt(0)) {
-                    case RowLayout.SESSION -> 2 + Integer.BYTES;
-                    case RowLayout.VALUE -> 2;
-                    case RowLayout.FIELD -> 1 + 1 + 2;
-                    case RowLayout.EXPIRY -> 1 + Long.BYTES + 1;
+                : switch (key.byteAt(1)) {
+                    case RowLayout.SESSION -> 1 + Integer.BYTES;
+                    case RowLayout.VALUE -> 1;
+                    case RowLayout.FIELD -> 1 + 2;
+                    case RowLayout.EXPIRY -> Long.BYTES + 1;
                     default -> Integer.MAX_VALUE;
                 };
-        if (key.size() < least) {
+        if (key.size() - RowLayout.PREFIX_BYTES < least) {
             throw new IllegalArgumentException(
                     "a chunk has a row that is no session, value, field or entry of the expiry index");
         }

@@ -27,6 +27,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class PublicTopologyTest {
@@ -77,7 +78,11 @@ class PublicTopologyTest {
     /** 10,000 partitions over 50 nodes: each step of a move is below 1 KiB. */
     @Test
     void a_step_of_one_partition_among_thousands_is_a_small_message() {
-        Topology topology = cluster(50, Map.of("users", 4_096, "orders", 4_096, "carts", 1_808));
+        var tables = new TreeMap<>(Map.of("users", 250));
+        while (tables.size() < 40) {
+            tables.put("t" + tables.size(), 250);
+        }
+        Topology topology = cluster(50, tables);
         var told = encode(topology);
         int whole = told.getSerializedSize();
         System.out.printf("10,000 partitions over 50 nodes: the whole topology is %,d bytes%n", whole);

@@ -50,7 +50,7 @@ import org.junit.jupiter.api.Test;
  * orchestrator.
  */
 class AdminRejectionsTest {
-    private static final int LAST = 4_095;
+    private static final int LAST = 255;
     /** Methods whose requests cannot be invalid, or that {@link AdminServiceTest} tests. */
     private static final Set<String> ELSEWHERE = Set.of(
             "PauseBalancing",
@@ -164,7 +164,7 @@ class AdminRejectionsTest {
                                 .setNode("n2"),
                         "PARTITION_NOT_FOUND",
                         "partition",
-                        "no partition 4096 in any table"),
+                        "no partition 256 in any table"),
                 no(
                         RemoveReplicaRequest.newBuilder().setTable("a/b").setNode("n2"),
                         "BAD_TABLE_NAME",

@@ -38,8 +38,7 @@ class AdminServiceTest {
 
     @Test
     void a_table_is_created_and_dropped_by_the_orchestrator() {
-        assertThat(admin.createTable(create("users").setPartitions(4_096).build())
-                        .getEpoch())
+        assertThat(admin.createTable(create("users").setPartitions(256).build()).getEpoch())
                 .isEqualTo(4);
         open.admin.response = new OrchestratorReply.Done(5, 0);
         assertThat(admin.dropTable(
@@ -49,7 +48,7 @@ class AdminServiceTest {
         assertThat(open.admin.submitted)
                 .containsExactly(
                         new AdminCommand.CreateTable(
-                                "users", OptionalInt.of(4_096), OptionalInt.empty(), TableOptions.getDefaultInstance()),
+                                "users", OptionalInt.of(256), OptionalInt.empty(), TableOptions.getDefaultInstance()),
                         new AdminCommand.DropTable("users"));
     }
 
@@ -70,12 +69,12 @@ class AdminServiceTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {0, 4_097, 100_000, -1})
+    @ValueSource(ints = {0, 257, 100_000, -1})
     void no_partitions_or_too_many_are_rejected(int partitions) {
         rejected(() -> admin.createTable(create("t").setPartitions(partitions).build()))
                 .with(Code.INVALID_ARGUMENT, "BAD_PARTITIONS")
                 .blaming("partitions")
-                .saying("1 to 4,096");
+                .saying("1 to 256");
     }
 
     @ParameterizedTest

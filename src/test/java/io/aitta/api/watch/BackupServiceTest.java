@@ -11,6 +11,7 @@ import io.aitta.api.OpenServer;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.common.NewTables;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -108,7 +109,7 @@ class BackupServiceTest {
                 new Row(h, ByteString.copyFromUtf8("a"), new Value(new byte[] {1}, 0, 0)),
                 new Row(h, ByteString.copyFromUtf8("b"), new Value(new byte[] {2}, 0, 0)),
                 new Row(h, new Value(new byte[0], 5, 12_345, 2, ValueType.VALUE_TYPE_HASH)));
-        scans.onScan = ask -> new ScanReply.Page(new Page(rows, null), "", 7, 2, 1_000);
+        scans.onScan = ask -> new ScanReply.Page(new Page(rows, null), "", 7, 2, 1_000, SlotRange.ALL);
         var events = events(read(Optional.empty()));
         assertThat(events)
                 .extracting(Event::getKind)
@@ -125,7 +126,7 @@ class BackupServiceTest {
                 new Row(h, ByteString.copyFromUtf8("a"), new Value(new byte[60_000], 0, 0)),
                 new Row(h, ByteString.copyFromUtf8("b"), new Value(new byte[500_000], 0, 0)),
                 new Row(h, new Value(new byte[0], 5, 0, 2, ValueType.VALUE_TYPE_HASH)));
-        scans.onScan = ask -> new ScanReply.Page(new Page(rows, null), "", 7, 2, 1_000);
+        scans.onScan = ask -> new ScanReply.Page(new Page(rows, null), "", 7, 2, 1_000, SlotRange.ALL);
         assertThat(events(read(Optional.empty())))
                 .extracting(Event::getFieldsCount)
                 .containsExactly(1, 1, 0);

@@ -15,6 +15,7 @@ import io.aitta.raft.Membership;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.Entries;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import io.aitta.storage.rocksdb.RocksStore;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -191,7 +192,10 @@ class ExpirySweeperTest {
     /** All stored keys, expired or not. */
     private static List<String> keys(LocalReplica replica) {
         try (var view = replica.store().view()) {
-            return view.scan(KeySpan.ALL, null, key -> true, 1000, 1 << 20, true, 0).rows().stream()
+            return view
+                    .scan(Selection.of(KeySpan.ALL).inKeyOrder(), null, key -> true, 1000, 1 << 20, true, 0)
+                    .rows()
+                    .stream()
                     .map(row -> row.key().toStringUtf8())
                     .toList();
         }

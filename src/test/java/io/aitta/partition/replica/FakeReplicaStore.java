@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.EffectsCodec;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
@@ -114,6 +114,9 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
+    public void bootstrap(SlotRange slots) {}
+
+    @Override
     public void skip(long index, long term, Membership membership) {
         throw new UnsupportedOperationException();
     }
@@ -139,7 +142,7 @@ public final class FakeReplicaStore implements ReplicaStore, ChangeLog.Source {
     }
 
     @Override
-    public Estimate estimate(KeySpan span, long nowMillis) {
+    public Estimate estimate(Selection selection, long nowMillis) {
         throw new UnsupportedOperationException();
     }
 

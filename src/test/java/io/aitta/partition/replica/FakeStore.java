@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
-import io.aitta.kv.KeySpan;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.RowReader;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
@@ -76,6 +76,9 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
+    public void bootstrap(SlotRange slots) {}
+
+    @Override
     public void skip(long index, long term, Membership membership) {
         throw new UnsupportedOperationException("skip");
     }
@@ -96,7 +99,7 @@ public final class FakeStore implements ReplicaStore {
     }
 
     @Override
-    public Estimate estimate(KeySpan span, long nowMillis) {
+    public Estimate estimate(Selection selection, long nowMillis) {
         throw new UnsupportedOperationException("estimate");
     }
 

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.OpenScans.Snapshot;
 import io.aitta.partition.replica.OpenScans.Taken;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -139,7 +138,7 @@ class OpenScansTest {
 
         @Override
         public ReplicaStore.Page scan(
-                KeySpan span,
+                ReplicaStore.Selection selection,
                 ByteString after,
                 Predicate<ByteString> wanted,
                 int maxRows,

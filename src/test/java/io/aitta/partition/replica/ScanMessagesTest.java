@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
@@ -92,7 +93,8 @@ class ScanMessagesTest {
                 "n".repeat(40) + "/" + Long.MAX_VALUE,
                 Long.MAX_VALUE,
                 Long.MAX_VALUE,
-                Long.MAX_VALUE);
+                Long.MAX_VALUE,
+                SlotRange.ALL);
         var message = new Replica.ReadResult(Long.MAX_VALUE, Long.MAX_VALUE, page);
         var bytes = SerializationExtension.get(KIT.system()).serialize(message).get();
         assertThat(bytes.length).isLessThan(SizeLimits.FRAME - (64 << 10));

@@ -198,7 +198,9 @@ class ApplyPropertyTest {
             if (other == REPLAYED || snapshotAt < entries.size()) {
                 var replica = store.replica(other);
                 assertThat(rows(replica)).isEqualTo(rows(steady));
-                assertThat(replica.applyState().toBuilder().clearGeneration().build())
+                assertThat(replica.applyState().toBuilder()
+                                .setDataId(steady.applyState().getDataId())
+                                .build())
                         .isEqualTo(steady.applyState());
                 assertThat(replica.nextExpiryMillis()).isEqualTo(steady.nextExpiryMillis());
             }

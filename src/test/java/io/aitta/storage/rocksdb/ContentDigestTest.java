@@ -66,10 +66,10 @@ class ContentDigestTest {
     }
 
     @Test
-    void theGenerationDoesNotCount() {
+    void theDataIdDoesNotCount() {
         Planted.value(other, "b", "2");
-        assertThat(other.applyState().getGeneration())
-                .isGreaterThan(one.applyState().getGeneration());
+        assertThat(other.applyState().getDataId())
+                .isGreaterThan(one.applyState().getDataId());
         assertThat(read(other, 1 << 20)).isEqualTo(read(one, 1 << 20));
     }
 

@@ -2,7 +2,10 @@ package io.aitta.storage.rocksdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.common.SlotRange;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.Evaluator;
+import io.aitta.kv.SlotRanges;
 import java.util.List;
 
 /** Makes log entries for a store, as its primary would, but without a limit on their size. */
@@ -23,5 +26,15 @@ public final class Entries {
         var result = evaluate(store, nowMillis, operations);
         store.apply(store.applyState().getAppliedIndex() + 1, 1, result.entry());
         return result.outcomes();
+    }
+
+    /** Applies a split as the next entry, in term 1. */
+    public static void split(ReplicaStore parent, int child, SlotRange slots) {
+        var state = parent.applyState();
+        var effects = EffectsCodec.decode(
+                evaluate(parent, state.getTimestampMillis(), List.of()).entry())
+                .toBuilder();
+        effects.getSplitBuilder().setChild(child).setSlots(SlotRanges.encode(slots));
+        parent.apply(state.getAppliedIndex() + 1, 1, EffectsCodec.encode(effects));
     }
 }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -55,7 +56,7 @@ final class ExpiryBench {
         print("beside expiry ", beside);
         print("removals      ", removals);
         System.out.println("next to expire: " + replica.nextExpiryMillis() + ", left: "
-                + replica.estimate(KeySpan.ofPrefix(key("expiring-")), EXPIRED));
+                + replica.estimate(Selection.of(KeySpan.ofPrefix(key("expiring-"))), EXPIRED));
     }
 
     private List<Long> clientBatches(int count) {

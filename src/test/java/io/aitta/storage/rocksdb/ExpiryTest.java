@@ -11,6 +11,7 @@ import io.aitta.kv.Operations;
 import io.aitta.kv.TestOperations;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RemoveExpiredOutcome;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -119,8 +120,12 @@ class ExpiryTest {
 
     @Test
     void removedRangesAndReplacedReplicasLeaveNothingThatExpiresTwice() {
-        set(1000, "a", 10);
+        set(1000, "a", 5);
+        assertThat(replica.nextExpiryMillis()).hasValue(1005);
         apply(1000, Operations.deleteRange(KeySpan.ALL, null));
+        assertThat(replica.nextExpiryMillis()).isEmpty();
+        set(1000, "a", 10);
+        apply(1000, Operations.deleteRange(KeySpan.ofPrefix(utf8("a")), null));
         set(1000, "a", 20);
         assertThat(remove(1010, 10)).isEqualTo(outcome(0, 1));
         assertThat(stored()).containsExactly("a");
@@ -169,7 +174,10 @@ class ExpiryTest {
     /** All keys, expired or not. */
     private List<String> stored() {
         try (var view = replica.view()) {
-            return view.scan(KeySpan.ALL, null, key -> true, 1000, 1 << 20, true, 0).rows().stream()
+            return view
+                    .scan(Selection.of(KeySpan.ALL).inKeyOrder(), null, key -> true, 1000, 1 << 20, true, 0)
+                    .rows()
+                    .stream()
                     .map(row -> row.key().toStringUtf8())
                     .toList();
         }

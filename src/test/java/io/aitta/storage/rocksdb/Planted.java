@@ -13,7 +13,7 @@ public final class Planted {
 
     /** Gives the key another value. Nothing else may be applied meanwhile. */
     public static void value(ReplicaStore replica, String key, String other) {
-        var typed = ByteString.copyFrom(new byte[] {RowLayout.VALUE}).concat(ByteString.copyFromUtf8(key));
+        var typed = ByteString.copyFrom(RowLayout.value(ByteString.copyFromUtf8(key)));
         var rows = new ArrayList<SnapshotRow>();
         try (var snapshot = replica.view()) {
             for (SnapshotRow row : Rows.rowsIn(snapshot.next(null, Integer.MAX_VALUE))) {

@@ -12,9 +12,9 @@ import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.SetFieldsRequest;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.nio.file.Path;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -33,12 +33,12 @@ class ReadCostTest {
     Path directory;
 
     private Engine engine;
-    private RocksReplica replica;
+    private ReplicaStore replica;
 
     @BeforeEach
     void removeHashesBesideOne() throws RocksDBException {
         engine = Engine.open(directory, 8 << 20, 4 << 20, new Corruption());
-        replica = new RocksReplica(new PartitionId("t", 1, 0), 1, engine, new HashSet<>());
+        replica = RocksStore.open(engine).replica(new PartitionId("t", 1, 0));
         Writes.apply(replica, hash("a", "old", 1));
         for (int i = 0; i < 20; i++) {
             Writes.apply(replica, hash("b" + i, "f", 50));
@@ -85,6 +85,39 @@ class ReadCostTest {
         assertThat(engine.db().getPerfContext().getMultigetReadBytes()).isZero();
     }
 
+    @Test
+    void aScanDoesNotLookAtRemovedFields() throws RocksDBException {
+        try (var view = replica.view()) {
+            assertThat(view.scan(Selection.of(KeySpan.ALL), null, key -> true, 10, 1000, true, 1)
+                            .rows())
+                    .hasSize(1);
+        }
+        assertThat(removedRowsLookedAt()).as("the headers of the hashes").isEqualTo(20);
+    }
+
+    @Test
+    void aScanOfAHashTagSeeksIntoOneBucket() {
+        try (var view = replica.view()) {
+            engine.db().getPerfContext().reset();
+            view.scan(Selection.of(KeySpan.ofPrefix(utf8("x{a}"))), null, key -> true, 10, 1000, true, 1);
+        }
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isOne();
+    }
+
+    @Test
+    void aSweepSeeksOnlyIntoBucketsWithExpiredKeys() {
+        Writes.apply(
+                replica,
+                IntStream.range(0, 1_000)
+                        .mapToObj(i -> Operations.set(utf8("k" + i), utf8("v"), 10 + i, null))
+                        .toArray(byte[][]::new));
+        assertThat(replica.nextExpiryMillis()).hasValue(11);
+        engine.db().getPerfContext().reset();
+        Entries.apply(replica, 13, List.of(Operations.removeExpired(100)));
+        assertThat(replica.nextExpiryMillis()).hasValue(14);
+        assertThat(engine.db().getPerfContext().getSeekOnMemtableCount()).isBetween(1L, 7L);
+    }
+
     /** This is like a queue: the first keys are removed, and a search for the next one begins before them. */
     @Test
     void aScanSkipsManyTombstonesOnlyBriefly() throws Exception {
@@ -96,7 +129,7 @@ class ReadCostTest {
         Await.until("few removed rows", () -> {
             engine.db().getPerfContext().reset();
             try (var view = replica.view()) {
-                assertThat(view.scan(KeySpan.ALL, null, key -> true, 10, 1000, true, 1)
+                assertThat(view.scan(Selection.of(KeySpan.ALL).inKeyOrder(), null, key -> true, 10, 1000, true, 1)
                                 .rows())
                         .hasSize(1);
             }

@@ -58,10 +58,7 @@ class RocksStoreTest {
         try (var store = RocksStore.open(directory, 8 << 20, 64 << 20)) {
             var replica = store.replica(P);
             for (int i = 0; i < 600; i++) {
-                Writes.apply(
-                        replica,
-                        Operations.deleteRange(
-                                new KeySpan(Writes.utf8("log:"), Writes.utf8("log:" + (1000 + i))), null));
+                Writes.apply(replica, Operations.deleteRange(KeySpan.ALL, null));
             }
             Await.until("a flush", () -> store.sizeBytes() > 0);
         }
@@ -280,7 +277,8 @@ class RocksStoreTest {
             assertThatThrownBy(() -> apply(dropped, set("k", "x"))).isInstanceOf(StoreException.class);
 
             var remade = store.replica(P);
-            assertThat(remade.applyState()).isEqualTo(RocksReplica.NOTHING_APPLIED);
+            assertThat(remade.applyState().getAppliedIndex()).isZero();
+            assertThat(remade.applyState().getRevision()).isZero();
             assertThat(Writes.rows(remade)).isEmpty();
             apply(remade, set("k", "new", stamp("client", 1)));
         }

@@ -34,24 +34,24 @@ class RowBytesTest {
         String session =
                 "08e807" + "1001" + "1a11" + "0802" + "1001" + "1d" + "0be85958" + "2206" + "0a0410021801" + "20ac02";
         assertThat(rowsOnDisk())
-                .containsExactly(
-                        // format 4, next data id 2, tab@3/4 has data id 1
-                        Map.entry("0000000000", "00000004"),
-                        Map.entry("0000000001", "00000002"),
-                        Map.entry("0000000002" + "74616240332f34", "00000001"),
-                        // apply state: version 1, index 2, term 5, voter n1, time 1000, revision 3
-                        Map.entry("0000000100", "0801" + "1002" + "1805" + "22040a026e31" + "30e807" + "3803"),
+                .containsOnly(
+                        // format 5
+                        Map.entry("0000000000", "00000005"),
+                        // tab@3/4: version 1, index 2, term 5, voter n1, data id 1, time 1000, revision 3, collections
+                        Map.entry(
+                                "0000000001" + "74616240332f34",
+                                "0801" + "1002" + "1805" + "22040a026e31" + "2801" + "30e807" + "3803" + "a00101"),
                         // session of client c, slot 0: used at 1000, acknowledged below 1, begun at 300;
                         // outcome of sequence 2, item 1, with the checksum of its key, is version 2
-                        Map.entry("0000000101" + "00000000" + "01" + "63" + "00000000", session),
+                        Map.entry("00000001" + "00" + "01" + "63" + "00000000", session),
                         // field "f" of "h" is "v"
-                        Map.entry("0000000101" + "00000000" + "02" + "68" + "0000" + "66", "0a0176"),
+                        Map.entry("00000001" + "b6" + "02" + "68" + "0000" + "66", "0a0176"),
                         // "h" has one field, version 3; "j" is "w", version 2; "k" is "v", version 1, expires at 1060
-                        Map.entry("0000000101" + "00000000" + "03" + "68", "1003" + "2001"),
-                        Map.entry("0000000101" + "00000000" + "03" + "6a", "0a0177" + "1002"),
-                        Map.entry("0000000101" + "00000000" + "03" + "6b", "0a0176" + "1001" + "18a408"),
+                        Map.entry("00000001" + "b6" + "03" + "68", "1003" + "2001" + "2802"),
+                        Map.entry("00000001" + "37" + "03" + "6a", "0a0177" + "1002"),
+                        Map.entry("00000001" + "77" + "03" + "6b", "0a0176" + "1001" + "18a408"),
                         // "k" expires at 1060
-                        Map.entry("0000000101" + "00000000" + "04" + "0000000000000424" + "6b", ""));
+                        Map.entry("00000001" + "77" + "04" + "0000000000000424" + "6b", ""));
     }
 
     @Test
@@ -63,9 +63,9 @@ class RowBytesTest {
                 var chunk = snapshot.next(null, 1000);
                 // version 1; one row: value "j", "w" at version 1
                 assertThat(HexFormat.of().formatHex(chunk.rows()))
-                        .isEqualTo("0801" + "120b" + "0a02036a" + "1205" + "0a01771001");
-                assertThat(HexFormat.of().formatHex(chunk.lastRow())).isEqualTo("036a");
-                assertThat(Integer.toHexString(chunk.checksum())).isEqualTo("d6d18472");
+                        .isEqualTo("0801" + "120c" + "0a0337036a" + "1205" + "0a01771001");
+                assertThat(HexFormat.of().formatHex(chunk.lastRow())).isEqualTo("37036a");
+                assertThat(Integer.toHexString(chunk.checksum())).isEqualTo("e6171024");
             }
         }
     }

@@ -4,10 +4,13 @@ import static io.aitta.storage.rocksdb.Writes.open;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Value;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -60,9 +63,12 @@ class ScanPropertyTest {
             @ForAll @IntRange(min = 1, max = 12) int maxBytes,
             @ForAll @IntRange(max = 3) int unwanted,
             @ForAll boolean keysOnly,
+            @ForAll boolean ordered,
             @ForAll @IntRange(max = 20) int later) {
         var replica = store.replica(new PartitionId("t", 1, tries++));
-        var model = new TreeMap<ByteString, Cell>(ByteString.unsignedLexicographicalComparator());
+        var model = new TreeMap<ByteString, Cell>(
+                Comparator.<ByteString>comparingInt(key -> ordered ? 0 : KeyHash.bucketOf(key.toByteArray()))
+                        .thenComparing(ByteString.unsignedLexicographicalComparator()));
         for (Cell cell : cells) {
             long index = replica.applyState().getAppliedIndex() + 1;
             Entries.apply(replica, NOW, List.of(Operations.set(cell.key, cell.value, cell.timeToLive, null)));
@@ -80,7 +86,13 @@ class ScanPropertyTest {
             var next = fromTheBeginning ? null : after;
             do {
                 var page = view.scan(
-                        span, next, key -> key.byteAt(0) != unwanted, maxRows, maxBytes, keysOnly, NOW + later);
+                        new Selection(span, SlotRange.ALL, ordered),
+                        next,
+                        key -> key.byteAt(0) != unwanted,
+                        maxRows,
+                        maxBytes,
+                        keysOnly,
+                        NOW + later);
                 assertThat(page.rows().size()).isLessThanOrEqualTo(maxRows);
                 page.rows().forEach(row -> found.add(Map.entry(row.key(), bytes(row.value()))));
                 next = page.next();

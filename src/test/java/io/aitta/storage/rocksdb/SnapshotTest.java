@@ -63,7 +63,10 @@ class SnapshotTest {
     void aSnapshotHasTheSameRowsApplyStateAndSessions() {
         transferSnapshot(from, to, 200);
         assertThat(rows(to)).isEqualTo(rows(from));
-        assertThat(to.applyState().toBuilder().clearGeneration().build()).isEqualTo(from.applyState());
+        assertThat(to.applyState().toBuilder()
+                        .setDataId(from.applyState().getDataId())
+                        .build())
+                .isEqualTo(from.applyState());
         assertThat(read(to, "only here")).isNull();
         long revision = to.applyState().getRevision();
         // A duplicate writes a session row.
@@ -241,7 +244,7 @@ class SnapshotTest {
         }
         restart();
         assertThat(read(to, "key-1")).isEqualTo("stale");
-        // The next staging uses the same generation, so leftover rows would appear in its snapshot.
+        // The data id is used again, so leftover rows would appear in the next replica.
         var empty = store.replica(new PartitionId("t", 1, 2));
         transferSnapshot(empty, to, 1000);
         assertThat(rows(to)).isEmpty();
@@ -287,7 +290,6 @@ class SnapshotTest {
         done.set(true);
         reader.join(10_000);
         assertThat(failed.get()).isNull();
-        assertThat(to.applyState().getGeneration()).isEqualTo(31);
     }
 
     @Test

@@ -12,6 +12,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ViewTest {
     private static final PartitionId P = new PartitionId("t", 1, 0);
     private static final Predicate<ByteString> ALL_KEYS = key -> true;
+    private static final Selection IN_ORDER = Selection.of(KeySpan.ALL).inKeyOrder();
 
     @TempDir
     Path directory;
@@ -50,16 +52,16 @@ class ViewTest {
         // Another replica in the same store has keys that the scan must not return.
         apply(store.replica(new PartitionId("t", 1, 1)), set("bb", "other"));
         try (var view = replica.view()) {
-            var page = view.scan(span("b", "d"), null, ALL_KEYS, 10, 1000, false, 1);
+            var page = view.scan(Selection.of(span("b", "d")).inKeyOrder(), null, ALL_KEYS, 10, 1000, false, 1);
             assertThat(keys(page)).containsExactly("b", "c");
             assertThat(page.rows().get(0).value().bytes()).isEqualTo(new byte[] {'2'});
             assertThat(page.rows().get(0).value().version()).isEqualTo(1);
             assertThat(page.next()).isNull();
-            assertThat(keys(view.scan(KeySpan.ALL, null, ALL_KEYS, 10, 1000, false, 1)))
+            assertThat(keys(view.scan(IN_ORDER, null, ALL_KEYS, 10, 1000, false, 1)))
                     .containsExactly("a", "b", "c", "d");
-            assertThat(keys(view.scan(span("c", ""), null, ALL_KEYS, 10, 1000, false, 1)))
+            assertThat(keys(view.scan(Selection.of(span("c", "")).inKeyOrder(), null, ALL_KEYS, 10, 1000, false, 1)))
                     .containsExactly("c", "d");
-            assertThat(keys(view.scan(span("d", "b"), null, ALL_KEYS, 10, 1000, false, 1)))
+            assertThat(keys(view.scan(Selection.of(span("d", "b")).inKeyOrder(), null, ALL_KEYS, 10, 1000, false, 1)))
                     .isEmpty();
             assertThat(view.applyState()).isEqualTo(replica.applyState());
         }
@@ -73,7 +75,7 @@ class ViewTest {
             store.flush();
             Writes.transferSnapshot(store.replica(new PartitionId("t", 1, 1)), replica, 1000);
             store.drop(P);
-            var page = view.scan(KeySpan.ALL, null, ALL_KEYS, 10, 1000, false, 1);
+            var page = view.scan(IN_ORDER, null, ALL_KEYS, 10, 1000, false, 1);
             assertThat(keys(page)).containsExactly("a", "b");
             assertThat(page.rows().get(0).value().bytes()).isEqualTo(new byte[] {'1'});
             assertThat(view.applyState().getAppliedIndex()).isEqualTo(1);
@@ -84,20 +86,19 @@ class ViewTest {
     void pagesEndAtTheirLimitsAndSayWhereToResume() {
         apply(replica, set("a", "1"), set("b", "2"), set("c", new byte[1000]), set("d", "4"));
         try (var view = replica.view()) {
-            var rows = view.scan(KeySpan.ALL, null, ALL_KEYS, 3, 10_000, false, 1);
+            var rows = view.scan(IN_ORDER, null, ALL_KEYS, 3, 10_000, false, 1);
             assertThat(keys(rows)).containsExactly("a", "b", "c");
             assertThat(rows.next()).isEqualTo(utf8("c"));
-            var last = view.scan(KeySpan.ALL, rows.next(), ALL_KEYS, 3, 10_000, false, 1);
+            var last = view.scan(IN_ORDER, rows.next(), ALL_KEYS, 3, 10_000, false, 1);
             assertThat(keys(last)).containsExactly("d");
             assertThat(last.next()).isNull();
             // A page has at least one row, however large it is.
-            assertThat(keys(view.scan(KeySpan.ALL, utf8("b"), ALL_KEYS, 3, 1, false, 1)))
+            assertThat(keys(view.scan(IN_ORDER, utf8("b"), ALL_KEYS, 3, 1, false, 1)))
                     .containsExactly("c");
-            assertThat(keys(view.scan(KeySpan.ALL, null, ALL_KEYS, 9, 3, false, 1)))
+            assertThat(keys(view.scan(IN_ORDER, null, ALL_KEYS, 9, 3, false, 1)))
                     .containsExactly("a", "b");
             // If the last row just fills a page, there is no next page.
-            assertThat(view.scan(KeySpan.ALL, null, ALL_KEYS, 4, 10_000, false, 1)
-                            .next())
+            assertThat(view.scan(IN_ORDER, null, ALL_KEYS, 4, 10_000, false, 1).next())
                     .isNull();
         }
     }
@@ -109,9 +110,9 @@ class ViewTest {
                 1000,
                 List.of(set("a", "1"), Operations.set(utf8("b"), utf8("2"), 10, null), set("c", "3"), set("d", "4")));
         try (var view = replica.view()) {
-            assertThat(keys(view.scan(KeySpan.ALL, null, ALL_KEYS, 9, 1000, false, 1009)))
+            assertThat(keys(view.scan(IN_ORDER, null, ALL_KEYS, 9, 1000, false, 1009)))
                     .containsExactly("a", "b", "c", "d");
-            var page = view.scan(KeySpan.ALL, null, key -> !key.equals(utf8("c")), 9, 1000, true, 1010);
+            var page = view.scan(IN_ORDER, null, key -> !key.equals(utf8("c")), 9, 1000, true, 1010);
             assertThat(keys(page)).containsExactly("a", "d");
             assertThat(page.rows()).allSatisfy(row -> {
                 assertThat(row.value().bytes()).isEmpty();
@@ -124,10 +125,10 @@ class ViewTest {
     void aScanThatMatchesNothingReturnsAfterBoundedWork() {
         fill(RocksView.PASSED_OVER + 5);
         try (var view = replica.view()) {
-            var page = view.scan(KeySpan.ALL, null, key -> key.equals(utf8("key-00010003")), 10, 1000, false, 1);
+            var page = view.scan(IN_ORDER, null, key -> key.equals(utf8("key-00010003")), 10, 1000, false, 1);
             assertThat(page.rows()).isEmpty();
             assertThat(page.next()).isEqualTo(utf8("key-00009999"));
-            var rest = view.scan(KeySpan.ALL, page.next(), key -> key.equals(utf8("key-00010003")), 10, 1000, false, 1);
+            var rest = view.scan(IN_ORDER, page.next(), key -> key.equals(utf8("key-00010003")), 10, 1000, false, 1);
             assertThat(keys(rest)).containsExactly("key-00010003");
             assertThat(rest.next()).isNull();
         }
@@ -140,12 +141,12 @@ class ViewTest {
             Writes.apply(replica, set("key-" + i, "x".repeat(500_000)));
         }
         try (var view = replica.view()) {
-            var page = view.scan(KeySpan.ALL, null, ALL_KEYS, 1000, 100_000, true, 1);
+            var page = view.scan(IN_ORDER, null, ALL_KEYS, 1000, 100_000, true, 1);
             assertThat(page.rows()).hasSizeBetween(30, 35);
-            assertThat(view.scan(KeySpan.ALL, page.next(), ALL_KEYS, 1000, 100_000, true, 1)
+            assertThat(view.scan(IN_ORDER, page.next(), ALL_KEYS, 1000, 100_000, true, 1)
                             .rows())
                     .hasSize(40 - page.rows().size());
-            var unwanted = view.scan(KeySpan.ALL, null, key -> false, 1000, 100_000, true, 1);
+            var unwanted = view.scan(IN_ORDER, null, key -> false, 1000, 100_000, true, 1);
             assertThat(unwanted.rows()).isEmpty();
             assertThat(unwanted.next()).isEqualTo(page.next());
         }
@@ -155,11 +156,11 @@ class ViewTest {
     void aClosedViewIsRejectedAndAViewOutlivesItsStoreWithoutHarm() {
         var closed = replica.view();
         closed.close();
-        assertThatThrownBy(() -> closed.scan(KeySpan.ALL, null, ALL_KEYS, 1, 1, false, 1))
+        assertThatThrownBy(() -> closed.scan(IN_ORDER, null, ALL_KEYS, 1, 1, false, 1))
                 .isInstanceOf(IllegalStateException.class);
         var view = replica.view();
         store.close();
-        assertThatThrownBy(() -> view.scan(KeySpan.ALL, null, ALL_KEYS, 1, 1, false, 1))
+        assertThatThrownBy(() -> view.scan(IN_ORDER, null, ALL_KEYS, 1, 1, false, 1))
                 .isInstanceOf(StoreException.class);
         view.close();
     }
@@ -170,9 +171,9 @@ class ViewTest {
                 replica,
                 1000,
                 List.of(set("a", "1"), Operations.set(utf8("b"), utf8("22"), 10, null), set("c", "333")));
-        assertThat(replica.estimate(KeySpan.ALL, 1009)).isEqualTo(new ReplicaStore.Estimate(3, 9, true));
-        assertThat(replica.estimate(KeySpan.ALL, 1010)).isEqualTo(new ReplicaStore.Estimate(2, 6, true));
-        assertThat(replica.estimate(span("b", "c"), 1)).isEqualTo(new ReplicaStore.Estimate(1, 3, true));
+        assertThat(replica.estimate(Selection.of(KeySpan.ALL), 1009)).isEqualTo(new ReplicaStore.Estimate(3, 9, true));
+        assertThat(replica.estimate(Selection.of(KeySpan.ALL), 1010)).isEqualTo(new ReplicaStore.Estimate(2, 6, true));
+        assertThat(replica.estimate(Selection.of(span("b", "c")), 1)).isEqualTo(new ReplicaStore.Estimate(1, 3, true));
     }
 
     @Test
@@ -183,11 +184,11 @@ class ViewTest {
             if (flushed) {
                 store.flush();
             }
-            var all = replica.estimate(KeySpan.ALL, 1);
+            var all = replica.estimate(Selection.of(KeySpan.ALL), 1);
             assertThat(all.exact()).isFalse();
             assertThat((double) all.keys()).isBetween(keys * 0.85, keys * 1.15);
             assertThat((double) all.bytes() / all.keys()).isBetween(111.0, 113.0);
-            var half = replica.estimate(span("key-00030000", ""), 1);
+            var half = replica.estimate(Selection.of(span("key-00030000", "")), 1);
             assertThat((double) half.keys()).isBetween(keys * 0.42, keys * 0.58);
         }
     }

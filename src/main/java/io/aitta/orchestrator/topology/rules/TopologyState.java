@@ -1,5 +1,6 @@
 package io.aitta.orchestrator.topology.rules;
 
+import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -28,7 +29,7 @@ import java.util.stream.Collectors;
  */
 public final class TopologyState {
     public static final String META_TABLE = PartitionId.META.table();
-    public static final int MAX_PARTITIONS = 4_096;
+    public static final int MAX_PARTITIONS = KeyHash.BUCKETS;
     /** The maximum number of voters of a partition, and of its learners in one zone. */
     public static final int MAX_REPLICAS = 7;
     /** The maximum number of tables. With the following two limits, it bounds the size of a topology. */

@@ -106,13 +106,13 @@ class TopologyStateTest {
     }
 
     @Test
-    void partitionsAreOneTo4096AndNoneSaidMeansTheDefault() {
-        assertThat(rejected(create("t", 4097, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
+    void partitionsAreOneTo256AndNoneSaidMeansTheDefault() {
+        assertThat(rejected(create("t", 257, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         assertThat(rejected(create("t", 100_000, 1)).message())
                 .contains("100000")
-                .contains("1 to 4096");
+                .contains("1 to 256");
         assertThat(rejected(create("t", -1, 1)).message()).contains("4294967295");
-        accept(create("t", 4096, 1));
+        accept(create("t", 256, 1));
         assertThat(rejected(create("u", 0, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
         accept(byAdmin(
                 new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
@@ -217,11 +217,11 @@ class TopologyStateTest {
 
     @Test
     void allTablesTogetherHaveALimit() {
-        for (int table = 0; table < 7; table++) {
-            accept(create("t" + table, 4096, 1));
+        for (int table = 0; table < 127; table++) {
+            accept(create("t" + table, 256, 1));
         }
-        assertThat(rejected(create("t7", 4096, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
-        accept(create("t7", 4000, 1));
+        assertThat(rejected(create("last", 256, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
+        accept(create("last", 200, 1));
     }
 
     @Test
@@ -380,8 +380,8 @@ class TopologyStateTest {
         for (int node = 4; node <= 7; node++) {
             accept(new RegisterNode(node("n" + node, 1)));
         }
-        for (int table = 0; table < 7; table++) {
-            accept(create("t" + table, 4096, 4));
+        for (int table = 0; table < 127; table++) {
+            accept(create("t" + table, 256, 4));
         }
         accept(new SetReplicas("t0", 7));
         assertThat(rejected(new SetReplicas("t1", 5)).message()).contains("131072");

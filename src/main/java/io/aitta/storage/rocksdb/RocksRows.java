@@ -1,39 +1,35 @@
 package io.aitta.storage.rocksdb;
 
 import io.aitta.kv.RowReader;
-import java.util.Arrays;
 import java.util.function.BiPredicate;
 import org.rocksdb.ReadOptions;
 
-/** Reads the rows of one generation of a replica. Must only be used while the read options are open. */
-class GenerationReader implements RowReader {
+/** Reads the rows of one data id. Must only be used while the read options are open. */
+class RocksRows implements RowReader {
 
     private final Engine engine;
     private final ReadOptions options;
-    private final byte[] prefix;
+    private final int dataId;
 
-    GenerationReader(Engine engine, ReadOptions options, byte[] prefix) {
+    RocksRows(Engine engine, ReadOptions options, int dataId) {
         this.engine = engine;
         this.options = options;
-        this.prefix = prefix;
+        this.dataId = dataId;
     }
 
     @Override
     public byte[] get(byte[] key) {
-        return engine.guard().inside("read a row", () -> engine.get(options, RowKeys.join(prefix, key)));
+        return engine.guard().inside("read a row", () -> engine.get(options, RowKeys.row(dataId, key)));
     }
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-        Engine.Visitor withoutPrefix = row -> {
-            byte[] key = row.key();
-            return visitor.test(Arrays.copyOfRange(key, prefix.length, key.length), row.value());
-        };
+        Engine.Visitor withoutPrefix = row -> visitor.test(RowKeys.withoutDataId(row.key()), row.value());
         return engine.guard()
                 .inside(
                         "read rows",
                         () -> engine.visit(
-                                options, RowKeys.join(prefix, from), RowKeys.join(prefix, to), reverse, withoutPrefix));
+                                options, RowKeys.row(dataId, from), RowKeys.row(dataId, to), reverse, withoutPrefix));
     }
 
     @Override

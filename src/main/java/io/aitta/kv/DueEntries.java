@@ -1,0 +1,66 @@
+package io.aitta.kv;
+
+import static io.aitta.kv.RowLayout.PREFIX_BYTES;
+
+import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.RowLayout.ExpiryEntry;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+
+/**
+ * Merges the expiry indexes of a partition's buckets. Visiting a bucket in which nothing is due costs no seek, because
+ * the store knows where each index starts.
+ */
+final class DueEntries {
+    /** How many entries one seek reads. */
+    private static final int RUN = 4;
+
+    /** Row keys that were read ahead in one bucket; not empty. */
+    private record Run(ArrayDeque<byte[]> keys, boolean mayContinue) {}
+
+    private final PriorityQueue<Run> runs = new PriorityQueue<>(Comparator.<Run, byte[]>comparing(
+            run -> run.keys.getFirst(),
+            (a, b) -> Arrays.compareUnsigned(a, PREFIX_BYTES, a.length, b, PREFIX_BYTES, b.length)));
+    private final RowReader rows;
+    private final long nowMillis;
+
+    DueEntries(RowReader rows, SlotRange slots, long nowMillis) {
+        this.rows = rows;
+        this.nowMillis = nowMillis;
+        for (int bucket = slots.firstBucket(); bucket <= slots.lastBucket(); bucket++) {
+            readRun(RowLayout.start(bucket, RowLayout.EXPIRY));
+        }
+    }
+
+    /** At most {@code limit} entries, the earliest first; fewer if keys are long. */
+    List<ExpiryEntry> take(int limit) {
+        var due = new ArrayList<ExpiryEntry>();
+        long bytes = 0;
+        while (!runs.isEmpty() && due.size() < limit && bytes < SizeLimits.OPERATION_CHANGES) {
+            var run = runs.remove();
+            byte[] key = run.keys.removeFirst();
+            due.add(ExpiryEntry.of(key));
+            bytes += key.length;
+            if (!run.keys.isEmpty()) {
+                runs.add(run);
+            } else if (run.mayContinue) {
+                readRun(RowLayout.after(key));
+            }
+        }
+        return due;
+    }
+
+    private void readRun(byte[] from) {
+        var keys = new ArrayDeque<byte[]>(RUN);
+        byte[] end = RowLayout.expiryBound(RowLayout.bucketOf(from), Math.max(0, nowMillis) + 1);
+        boolean mayContinue = rows.visit(from, end, (key, row) -> keys.add(key) && keys.size() < RUN);
+        if (!keys.isEmpty()) {
+            runs.add(new Run(keys, mayContinue));
+        }
+    }
+}

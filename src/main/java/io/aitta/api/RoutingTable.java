@@ -16,6 +16,8 @@ import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
@@ -110,6 +112,10 @@ public final class RoutingTable {
 
     boolean isOf(Topology other) {
         return topology == other;
+    }
+
+    public Collection<TableRoutes> tables() {
+        return Collections.unmodifiableCollection(tables.values());
     }
 
     public boolean hasTable(String name) {
@@ -294,6 +300,10 @@ public final class RoutingTable {
                 case READ_CONSISTENCY_STRONG, READ_CONSISTENCY_UNSPECIFIED, UNRECOGNIZED ->
                     ReadConsistency.READ_CONSISTENCY_STRONG;
             };
+        }
+
+        public String keyspaceEvents() {
+            return table.getOptions().getKeyspaceEvents();
         }
 
         /** @param nodesLimit the node's own limit, which also applies */

@@ -6,6 +6,8 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ValueType;
@@ -35,6 +37,8 @@ public final class KeySpace {
     private final SlotRange slots;
     private final long timestampMillis;
     private final List<Change> changes = new ArrayList<>();
+    /** The messages of the current operation. */
+    private final List<Publication> published = new ArrayList<>(0);
 
     private long revision;
     private boolean mayHoldHashes;
@@ -262,6 +266,12 @@ public final class KeySpace {
         return expired.isPresent();
     }
 
+    /** Publishes a message if the operation commits. It travels in the outcome, which is logged with the session. */
+    public void publish(Publication message) {
+        rows.countLogged(CodedOutputStream.computeMessageSize(Outcome.PUBLISHED_FIELD_NUMBER, message));
+        published.add(message);
+    }
+
     /** Whether an operation that may stop at any point, such as the removal of expired keys, should stop now. */
     boolean shouldYield() {
         return !rows.hasHeadroom();
@@ -315,6 +325,7 @@ public final class KeySpace {
 
     /** Begins an operation, which must end with {@link #commit} or {@link #rollBack}. */
     void begin() {
+        published.clear();
         rows.savepoint();
         changesAtBegin = changes.size();
     }
@@ -329,6 +340,10 @@ public final class KeySpace {
         changes.subList(changesAtBegin, changes.size()).clear();
         cachedKey = null;
         hasWritten = false;
+    }
+
+    List<Publication> published() {
+        return published;
     }
 
     List<Change> changes() {

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.DeleteRangeOutcome;
@@ -42,7 +43,9 @@ final class OperationExecutor {
         } catch (Rejected rejected) {
             return rejected.outcome();
         }
-        return outcome.build();
+        var result = outcome.addAllPublished(keys.published()).build();
+        boolean isTooLarge = result.getPublishedCount() > 0 && result.getSerializedSize() > SizeLimits.OUTCOME;
+        return isTooLarge ? Rejected.resultsTooLarge().outcome() : result;
     }
 
     private DeleteRangeOutcome deleteRange(DeleteRangeOperation deleteRange) {

@@ -3,6 +3,7 @@ package io.aitta.node;
 import com.google.common.base.Throwables;
 import com.typesafe.config.Config;
 import io.aitta.api.AdmissionControl;
+import io.aitta.api.Broadcaster;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.admin.AdminServiceFactory;
@@ -25,6 +26,7 @@ import io.aitta.node.config.BindFailures;
 import io.aitta.node.config.ConfigException;
 import io.aitta.node.config.DataDirectory;
 import io.aitta.node.config.HealthSettings;
+import io.aitta.node.config.RedisSettings;
 import io.aitta.node.config.Settings;
 import io.aitta.node.config.SettingsReport;
 import io.aitta.node.health.ArteryConnections;
@@ -374,6 +376,9 @@ final class Node implements AutoCloseable {
         var keyBrowser = new KeyBrowser(router, routing, settings.limits());
         var settingsReport = new SettingsReport(settings.config());
         var logLevels = new LogLevels();
+        var bulk = DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER);
+        var changes = new ChangeTails(router, placements, system.dispatchers().lookup(bulk));
+        var broadcaster = new Broadcaster(system, self, monitor, bulk);
         var clients = NodeSystem.startForClients(settings.config());
         opened(() -> NodeSystem.stop(clients));
         CriticalActors.watchSystem(system, clients);
@@ -385,41 +390,32 @@ final class Node implements AutoCloseable {
                 security.protection(),
                 new GrpcServer.Services(
                         router,
-                        new ChangeTails(
-                                router,
-                                placements,
-                                system.dispatchers()
-                                        .lookup(DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER))),
+                        changes,
                         routing,
                         admin,
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
                         health::isReady,
                         metrics)));
-        Optional<RedisServer> redis = settings.redis().enabled()
-                ? Optional.of(openRedis(clients, security, router, routing, admission))
-                : Optional.empty();
-        return new Servers(grpc, redis, openHttp(security, admission, grpc));
+        var forRedis = new RedisServer.NodeServices(
+                self,
+                router,
+                changes,
+                broadcaster,
+                admin,
+                routing,
+                admission,
+                metrics,
+                settings.grpc().defaultDeadline(),
+                settings.grpc().idleTimeout());
+        return new Servers(grpc, openRedis(clients, security, forRedis), openHttp(security, admission, grpc));
     }
 
-    private RedisServer openRedis(
-            ActorSystem<Void> clients,
-            Security security,
-            PartitionRouter router,
-            Routing routing,
-            AdmissionControl admission) {
-        return await(RedisServer.open(
-                clients,
-                settings.node().host(),
-                settings.redis(),
-                security.protection(),
-                new RedisServer.NodeServices(
-                        self,
-                        router,
-                        routing,
-                        admission,
-                        metrics,
-                        settings.grpc().defaultDeadline(),
-                        settings.grpc().idleTimeout())));
+    private Optional<RedisServer> openRedis(
+            ActorSystem<Void> clients, Security security, RedisServer.NodeServices node) {
+        return Optional.of(settings.redis())
+                .filter(RedisSettings::enabled)
+                .map(redis ->
+                        await(RedisServer.open(clients, settings.node().host(), redis, security.protection(), node)));
     }
 
     private HttpServer openHttp(Security security, AdmissionControl admission, GrpcServer grpc) {

@@ -129,6 +129,10 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
     }
 
     private void check(TableOptions options) {
+        if (!options.getKeyspaceEvents().matches("[Ag$lshzxeKEtmdn]{0,64}")) {
+            throw AdminValidator.badOption(
+                    "options.keyspace_events", "invalid event class character; use 'Ag$lshzxeKEtmdn'");
+        }
         if (options.getDefaultTimeToLiveMillis() < 0) {
             throw AdminValidator.badOption(
                     "options.default_time_to_live_millis",

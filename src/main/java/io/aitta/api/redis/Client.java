@@ -7,7 +7,9 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.Principal;
+import io.aitta.node.security.Role;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -28,10 +30,31 @@ final class Client {
     /** A key that the client watches with WATCH. The first partition identifies its table. */
     record Watched(PartitionId table, ByteString key) {}
 
+    /** The modes of CLIENT REPLY. SKIP silences that command, and SKIP_NEXT the one after it. */
+    enum ReplyMode {
+        ON,
+        OFF,
+        SKIP,
+        SKIP_NEXT
+    }
+
     final long id;
     final String address;
     final String localAddress;
     final long sinceMillis = System.currentTimeMillis();
+    final Outbox outbox;
+
+    /** Null before the first one. */
+    Command lastCommand;
+
+    long lastCommandNanos = System.nanoTime();
+    ReplyMode replyMode = ReplyMode.ON;
+    /** Null unless the client is blocked. */
+    volatile Waiter waiter;
+
+    Reservation subscriptionMemory = Reservation.NONE;
+    private final List<Map<ByteString, Subscription>> subscriptions =
+            List.of(new LinkedHashMap<>(), new LinkedHashMap<>(), new LinkedHashMap<>());
 
     String name = "";
     String library = "";
@@ -69,6 +92,49 @@ final class Client {
         this.id = id;
         this.address = address;
         this.localAddress = localAddress;
+        this.outbox = new Outbox(address);
+    }
+
+    /** Checks a permission without an entry in the audit log. */
+    boolean may(Role role, String anyTable) {
+        var principal = caller;
+        if (principal == null) {
+            return false;
+        }
+        try {
+            principal.require(role, anyTable);
+            return true;
+        } catch (AccessDenied denied) {
+            return false;
+        }
+    }
+
+    Map<ByteString, Subscription> subscriptions(Subscription.Kind kind) {
+        return subscriptions.get(kind.ordinal());
+    }
+
+    int subscriptionCount() {
+        int count = 0;
+        for (var ofKind : subscriptions) {
+            count += ofKind.size();
+        }
+        return count;
+    }
+
+    /** Whether only a few commands are allowed, because RESP2 cannot tell their replies from messages. */
+    boolean isInSubscribedMode() {
+        return protocol < 3 && subscriptionCount() > 0;
+    }
+
+    void beginCommand(Command command) {
+        lastCommand = command;
+        lastCommandNanos = System.nanoTime();
+        outbox.commandBegun();
+        replyMode = switch (replyMode) {
+            case SKIP -> ReplyMode.SKIP_NEXT;
+            case SKIP_NEXT -> ReplyMode.ON;
+            default -> replyMode;
+        };
     }
 
     /** The approximate heap size of this client's connection state. */
@@ -97,6 +163,7 @@ final class Client {
         if (request.byteCount > SizeLimits.OPERATION - queuedBytes) {
             throw RedisException.tooLarge("the transaction", SizeLimits.OPERATION);
         }
+        request.isQueued = true;
         queued.add(request);
         queuedBytes += request.byteCount;
     }
@@ -148,6 +215,7 @@ final class Client {
 
     /** Clears the client's settings, authentication and transaction, as RESET requires. */
     void reset() {
+        replyMode = ReplyMode.ON;
         name = "";
         protocol = 2;
         table = DEFAULT_TABLE;

@@ -43,8 +43,20 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
     }
 
     /** Returns whether the command is allowed only outside a transaction. Inside one, it fails the transaction. */
-    boolean beginsTransaction() {
-        return name.equals("multi") || name.equals("watch");
+    boolean isForbiddenInTransaction() {
+        return name.equals("multi") || name.equals("watch") || name.equals("monitor");
+    }
+
+    boolean publishes() {
+        return name.endsWith("publish");
+    }
+
+    boolean changesSubscriptions() {
+        return name.endsWith("subscribe");
+    }
+
+    boolean isAllowedInSubscribedMode() {
+        return changesSubscriptions() || name.equals("ping") || name.equals("quit") || name.equals("reset");
     }
 
     /** Positions of the keys in a request with the right number of arguments. */

@@ -97,13 +97,23 @@ final class CommandDispatcher {
     }
 
     /**
-     * Returns whether a command must run exclusively. This includes EXEC if a SELECT or AUTH is queued, because its
-     * result decides whether they apply to later commands.
+     * Returns whether a command must run exclusively. This includes EXEC if a command without keys is queued: a SELECT
+     * or AUTH applies to later commands only if it succeeds.
      */
     boolean isAlone(Request request) {
-        return request.client.isInTransaction()
+        return request.client.isInTransaction() && !isSelect(request)
                 ? request.command.name().equals("exec") && request.client.hasQueuedOptions()
                 : request.command.alone();
+    }
+
+    private static boolean isSelect(Request request) {
+        return request.command.name().equals("select");
+    }
+
+    /** A message often announces the writes before it, so it waits for them. Consecutive messages are pipelined. */
+    boolean awaitsEarlierCommands(Request request) {
+        var previous = request.client.lastCommand;
+        return request.command.publishes() && previous != null && !previous.publishes();
     }
 
     /**
@@ -124,12 +134,18 @@ final class CommandDispatcher {
             }
             services.permissions().admit(request);
             services.permissions().takeQuota(request);
-            if (client.isInTransaction() && command.beginsTransaction()) {
+            if (client.isInSubscribedMode() && !command.isAllowedInSubscribedMode()) {
+                throw new RedisException(
+                        "ERR Can't execute '" + command.name()
+                                + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+            }
+            services.monitors().show(request);
+            if (client.isInTransaction() && command.isForbiddenInTransaction()) {
                 throw new RedisException("ERR Command not allowed inside a transaction");
             }
             if (client.isInTransaction() && !command.endsTransaction()) {
                 client.queue(request);
-                return Reply.QUEUED;
+                return isSelect(request) ? Databases.afterCreating(request, () -> Reply.QUEUED) : Reply.QUEUED;
             }
         } catch (RuntimeException rejected) {
             if (client.isInTransaction()) {

@@ -5,6 +5,7 @@ import io.aitta.api.redis.Command.Right;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import java.util.Collection;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -19,7 +20,12 @@ final class CommandTable {
     CommandTable() {
         for (var data : DataCommands.all()) {
             var right = data.isRead() ? Right.READ : Right.WRITE;
-            add(data.name(), data.arity(), right, data.keys(), request -> CommandPlanner.plan(request, data));
+            if (data.mayBlock()) {
+                addAlone(
+                        data.name(), data.arity(), right, data.keys(), request -> BlockingCommands.plan(request, data));
+            } else {
+                add(data.name(), data.arity(), right, data.keys(), request -> CommandPlanner.plan(request, data));
+            }
         }
 
         // Scans.
@@ -37,10 +43,29 @@ final class CommandTable {
         add("unwatch", 1, Right.ANY_TOKEN, Keys.NONE, TransactionCommands::unwatch);
         addAlone("watch", -2, Right.READ, Keys.ALL, TransactionCommands::watch);
 
+        // Publish and subscribe. Outside scripts, a message needs no partition.
+        add("publish", 3, Right.WRITE, Keys.NONE, PubSubCommands::publish);
+        add("spublish", 3, Right.WRITE, Keys.NONE, PubSubCommands::publish);
+        addAlone("pubsub", -2, Right.READ, Keys.NONE, PubSubCommands::pubsub);
+        for (var kind : Subscription.Kind.values()) {
+            addAlone(
+                    kind.prefix + "subscribe",
+                    -2,
+                    Right.ANY_TOKEN,
+                    Keys.NONE,
+                    request -> PubSubCommands.subscribe(request, kind));
+            addAlone(
+                    kind.prefix + "unsubscribe",
+                    -1,
+                    Right.ANY_TOKEN,
+                    Keys.NONE,
+                    request -> PubSubCommands.unsubscribe(request, kind));
+        }
+
         // Connection.
         add("asking", 1, Right.ANY_TOKEN, Keys.NONE, request -> Reply.OK);
         add("auth", -2, Right.OPEN, Keys.NONE, ConnectionCommands::authenticate);
-        add("client", -2, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::client);
+        add("client", -2, Right.ANY_TOKEN, Keys.NONE, ClientCommands::client);
         add("echo", 2, Right.ANY_TOKEN, Keys.NONE, request -> Reply.bulk(request.bytes(1)));
         add("hello", -1, Right.OPEN, Keys.NONE, ConnectionCommands::hello);
         add("ping", -1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::ping);
@@ -48,12 +73,15 @@ final class CommandTable {
         addAlone("readonly", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readOnly);
         add("readwrite", 1, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::readWrite);
         add("reset", 1, Right.OPEN, Keys.NONE, ConnectionCommands::reset);
-        add("select", 2, Right.ANY_TOKEN, Keys.NONE, ConnectionCommands::select);
+        addAlone("select", 2, Right.ANY_TOKEN, Keys.NONE, Databases::select);
 
         // Server.
         add("cluster", -2, Right.ANY_TOKEN, Keys.NONE, ClusterCommands::cluster);
         add("command", -1, Right.ANY_TOKEN, Keys.NONE, request -> ServerCommands.command(request, this));
-        add("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
+        add("flushall", -1, Right.WRITE, Keys.TABLE, Databases::flushAll);
+        add("monitor", 1, Right.ANY_TOKEN, Keys.NONE, Monitors::monitor);
+        add("role", 1, Right.ANY_TOKEN, Keys.NONE, request -> Reply.of(List.of("master", 0, List.of())));
+        addAlone("config", -2, Right.ANY_TOKEN, Keys.NONE, ServerCommands::config);
         addAlone("info", -1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::info);
         add("time", 1, Right.ANY_TOKEN, Keys.NONE, ServerCommands::time);
         addAlone("wait", 3, Right.ANY_TOKEN, Keys.NONE, ServerCommands::waitForReplicas);

@@ -4,12 +4,9 @@ import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.Principal;
-import io.aitta.node.security.Role;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
-import java.util.stream.Collectors;
 
 /** Commands that authenticate the client and set the options of its connection. */
 final class ConnectionCommands {
@@ -47,7 +44,7 @@ final class ConnectionCommands {
             throw wrongPassword();
         }
         if (at >= 0) {
-            choose(request, userAndTable.substring(at + 1));
+            Databases.choose(request, userAndTable.substring(at + 1));
         }
         request.client.caller = caller;
     }
@@ -75,7 +72,7 @@ final class ConnectionCommands {
                 authenticate(request, request.text(i + 1), request.text(i + 2));
                 i += 2;
             } else if (option.equals("SETNAME") && request.hasAfter(i)) {
-                name = name(request, ++i);
+                name = ClientCommands.name(request, ++i);
             } else {
                 throw new RedisException("ERR Syntax error in HELLO option '" + request.text(i) + "'");
             }
@@ -100,31 +97,12 @@ final class ConnectionCommands {
 
     // ---- options ----------------------------------------------------------------------------------------------------
 
-    /** SELECT TABLE. The number 0 selects the table {@code default}, unless there is a table named 0. */
-    static Plan select(Request request) {
-        String table = request.text(1);
-        if (Numbers.read(request.bytes(1)).isPresent()
-                && !request.services.routing().now().hasTable(table)) {
-            if (!table.equals("0")) {
-                throw new RedisException("ERR DB index is out of range");
-            }
-            table = Client.DEFAULT_TABLE;
-        }
-        choose(request, table);
-        return Reply.OK;
-    }
-
-    private static void choose(Request request, String table) {
-        if (table.startsWith("_")) {
-            throw new RedisException("ERR the table '" + table + "' is a system table");
-        }
-        request.services.table(table);
-        request.client.table = table;
-    }
-
     static Plan ping(Request request) {
         if (request.size() > 2) {
             throw request.wrongArity();
+        }
+        if (request.client.isInSubscribedMode()) {
+            return Reply.of(List.of("pong", request.size() == 1 ? "" : Reply.bulk(request.bytes(1))));
         }
         return request.size() == 1 ? Reply.status("PONG") : Reply.bulk(request.bytes(1));
     }
@@ -135,6 +113,7 @@ final class ConnectionCommands {
     }
 
     static Plan reset(Request request) {
+        request.services.release(request.client);
         request.client.reset();
         request.services.permissions().greet(request.client);
         return Reply.status("RESET");
@@ -150,85 +129,5 @@ final class ConnectionCommands {
     static Plan readWrite(Request request) {
         request.client.readLevel = ReadLevel.STRONG;
         return Reply.OK;
-    }
-
-    // ---- CLIENT -----------------------------------------------------------------------------------------------------
-
-    static Plan client(Request request) {
-        var client = request.client;
-        String subcommand = request.word(1);
-        switch (subcommand) {
-            case "ID", "GETNAME", "INFO" -> ServerCommands.requireSize(request, 2);
-            case "SETNAME", "NO-EVICT", "NO-TOUCH" -> ServerCommands.requireSize(request, 3);
-            case "SETINFO" -> ServerCommands.requireSize(request, 4);
-            default -> {}
-        }
-        return switch (subcommand) {
-            case "ID" -> Reply.integer(client.id);
-            case "GETNAME" -> client.name.isEmpty() ? Reply.NIL : Reply.bulk(client.name);
-            case "SETNAME" -> {
-                client.name = name(request, 2);
-                yield Reply.OK;
-            }
-            case "SETINFO" -> setInfo(request);
-            case "INFO" -> text(line(client) + "\n");
-            case "LIST" -> list(request);
-            // These options have no effect: Aitta evicts no keys and does not record when keys are read.
-            case "NO-EVICT", "NO-TOUCH" -> {
-                if (!request.word(2).equals("ON") && !request.word(2).equals("OFF")) {
-                    throw RedisException.syntax();
-                }
-                yield Reply.OK;
-            }
-            default -> throw request.unknownSubcommand();
-        };
-    }
-
-    static String name(Request request, int position) {
-        return printable(request, position, "ERR Client names cannot contain spaces, newlines or special characters.");
-    }
-
-    private static String printable(Request request, int position, String otherwise) {
-        for (byte character : request.raw(position)) {
-            if (character < '!' || character > '~') {
-                throw new RedisException(otherwise);
-            }
-        }
-        return request.text(position);
-    }
-
-    private static Plan setInfo(Request request) {
-        String value = printable(
-                request,
-                3,
-                "ERR " + request.text(2).toLowerCase(Locale.ROOT)
-                        + " cannot contain spaces, newlines or special characters.");
-        switch (request.word(2)) {
-            case "LIB-NAME" -> request.client.library = value;
-            case "LIB-VER" -> request.client.libraryVersion = value;
-            default -> throw new RedisException("ERR Unrecognized option '" + request.text(2) + "'");
-        }
-        return Reply.OK;
-    }
-
-    /** Lists all clients. Only administrators may see them. */
-    private static Plan list(Request request) {
-        ServerCommands.requireSize(request, 2);
-        request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.ADMIN));
-        return text(request.services.clients().all().stream()
-                .map(ConnectionCommands::line)
-                .collect(Collectors.joining("\n", "", "\n")));
-    }
-
-    private static Reply text(String lines) {
-        return to -> to.verbatim(lines);
-    }
-
-    private static String line(Client client) {
-        return "id=" + client.id + " addr=" + client.address + " laddr=" + client.localAddress + " name=" + client.name
-                + " age=" + (System.currentTimeMillis() - client.sinceMillis) / 1000 + " db=0 table=" + client.table
-                + " multi=" + client.queuedCommands() + " user="
-                + (client.caller == null ? "" : client.caller.name()) + " lib-name=" + client.library + " lib-ver="
-                + client.libraryVersion + " resp=" + client.protocol;
     }
 }

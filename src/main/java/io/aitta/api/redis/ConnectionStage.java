@@ -17,6 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.FlowShape;
 import org.apache.pekko.stream.Inlet;
@@ -164,6 +166,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         @Override
         public void preStart() {
             client.collected = account.reserve();
+            client.subscriptionMemory = account.reserve();
+            client.outbox.open(account.reserve(), () -> later.invoke(() -> {}));
             account.evicted().thenAccept(createAsyncCallback(this::evicted)::invoke);
             pull(in);
             scheduleOnce(AUTHENTICATION, services.node().authenticationTimeout());
@@ -184,6 +188,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             reader = null;
             writer = null;
             client.endTransaction();
+            services.release(client);
             account.close();
             services.clients().gone(client);
         }
@@ -224,6 +229,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         /** Reads commands, starts their steps and writes replies until no more progress is possible. */
         private void proceed() {
+            if (client.outbox.isDisconnected()) {
+                disconnect();
+                return;
+            }
             boolean mayResumeSteps;
             do {
                 readCommands();
@@ -239,9 +248,13 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                     return;
                 }
             } while (mayResumeSteps || !isAlone && (isStalled && hasCapacity() || isWaiting && runs.isEmpty()));
+            if (isClosed(in) && services.blocked().unblock(client, Reply.NONE)) {
+                client.isClosing = true;
+            }
             boolean needsInput = !isStalled && next == null;
             if (!isClosed(in) && !hasBeenPulled(in) && !client.isClosing) {
-                if (needsInput || isReadingAhead) {
+                // Only reading reveals that a blocked client has disconnected.
+                if (needsInput || isReadingAhead || client.waiter != null) {
                     pull(in);
                 } else if (!isAvailable(out) && !isTimerActive(OUTPUT_BLOCKED)) {
                     scheduleOnce(OUTPUT_BLOCKED, READ_AHEAD_DELAY);
@@ -318,7 +331,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             var routes = services.routing().now();
             // Exclusive commands can have large replies that the window cannot estimate, so each reply is written
             // before the next is built.
-            isWaiting = alone && !runs.isEmpty() || routes != client.routes && !queues.isEmpty();
+            isWaiting = (alone || dispatch.awaitsEarlierCommands(request)) && !runs.isEmpty()
+                    || routes != client.routes && !queues.isEmpty();
             if (isWaiting) {
                 return false;
             }
@@ -333,6 +347,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private void begin(Request request) {
             services.clients().countCommand();
+            client.beginCommand(request.command);
             RequestContext context = dispatch.context(request);
             long bytes = request.byteCount + (long) ARGUMENT_OVERHEAD_BYTES * request.size();
             Plan plan;
@@ -350,6 +365,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             // The command itself may have changed the protocol version, which then applies to its reply.
             var run = new PendingCommand(context, client.protocol, bytes);
             run.isInFlight = true;
+            run.isSilent = client.replyMode != Client.ReplyMode.ON && !request.command.changesSubscriptions();
             runs.add(run);
             heldBytes += run.heldBytes;
             if (rejection == null) {
@@ -365,7 +381,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             } else if (plan instanceof Plan.Keyed keyed) {
                 begin(run, keyed);
             } else if (plan instanceof Plan.Alone alone) {
-                begin(run, alone);
+                await(run, alone.work());
+            } else if (plan instanceof Waiter waiter) {
+                leave(run);
+                hold(run, waiter.heapBytes());
+                run.hasBlocked = true;
+                await(run, () -> services.blocked().block(waiter, run));
             }
         }
 
@@ -386,15 +407,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
-        private void begin(PendingCommand run, Plan.Alone plan) {
+        private void await(PendingCommand run, Supplier<? extends CompletionStage<? extends Plan>> work) {
             try {
-                plan.work()
-                        .get()
-                        .whenComplete((reply, failure) -> later.invoke(() -> {
+                work.get()
+                        .whenComplete((plan, failure) -> later.invoke(() -> {
                             hold(run, client.collected.bytes());
                             client.collected.resize(0);
                             if (failure == null) {
-                                respond(run, reply);
+                                begin(run, plan);
                             } else {
                                 fail(run, failure);
                             }
@@ -488,7 +508,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private void finish(PendingCommand run) {
             try {
-                begin(run, run.plan.next());
+                // A script may have published before it failed, so this comes first.
+                var published = run.plan.publish(services.node().broadcaster());
+                var following = run.plan.next();
+                if (published == null) {
+                    begin(run, following);
+                } else {
+                    await(run, () -> published.thenApply(delivered -> following));
+                }
             } catch (RuntimeException failure) {
                 fail(run, failure);
             }
@@ -496,7 +523,11 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private void respond(PendingCommand run, Reply reply) {
             responded(run, reply);
-            dispatch.recorder.done(run.context);
+            if (run.hasBlocked) {
+                dispatch.recorder.streamDone(run.context);
+            } else {
+                dispatch.recorder.done(run.context);
+            }
         }
 
         private void fail(PendingCommand run, Throwable failure) {
@@ -506,7 +537,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
         }
 
         private void responded(PendingCommand run, Reply reply) {
-            run.reply = reply;
+            run.reply = run.isSilent ? Reply.NONE : reply;
             run.plan = null;
             isAlone = false;
             leave(run);
@@ -519,13 +550,23 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
+        /** Removes the next message or reply that can be written; null if there is none. */
+        private Reply nextOutput() {
+            var message = client.outbox.poll(client.waiter != null);
+            if (message != null || runs.isEmpty() || runs.peek().reply == null) {
+                return message;
+            }
+            var run = runs.poll();
+            heldBytes -= run.heldBytes;
+            writer.protocolIs(run.protocol);
+            client.outbox.replyWritten();
+            return run.reply;
+        }
+
         private void writeReplies() {
-            while (!runs.isEmpty() && runs.peek().reply != null && writer.size() < MESSAGE_BYTES) {
-                var run = runs.poll();
-                heldBytes -= run.heldBytes;
-                writer.protocolIs(run.protocol);
+            for (Reply output; writer.size() < MESSAGE_BYTES && (output = nextOutput()) != null; ) {
                 try {
-                    run.reply.write(writer);
+                    output.write(writer);
                 } catch (ApiException evicted) {
                     // The reply is incomplete, so nothing more may be sent.
                     reset();

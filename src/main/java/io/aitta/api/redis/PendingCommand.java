@@ -17,6 +17,11 @@ final class PendingCommand {
     /** Whether the command counts among the node's requests in flight. */
     boolean isInFlight;
 
+    /** Whether CLIENT REPLY has turned its reply off. */
+    boolean isSilent;
+    /** Whether it has blocked, so that its duration says nothing about the node. */
+    boolean hasBlocked;
+
     int stepsLeft;
     /** Bytes of the outcomes of {@link #plan} so far. */
     long outcomeBytes;

@@ -67,6 +67,17 @@ final class Permissions {
         }
     }
 
+    void requireAdmin(Request request, String table) {
+        require(request, caller -> caller.require(Role.ADMIN, table));
+    }
+
+    void auditChange(Request request, String detail) {
+        var client = request.client;
+        protection
+                .audit()
+                .requested(client.caller.name(), client.address, "redis " + request.command.name(), detail, "done");
+    }
+
     private void audit(Client client, String action, AccessDenied denied) {
         String who = client.caller == null ? "-" : client.caller.name();
         protection
@@ -77,7 +88,7 @@ final class Permissions {
 
     /** @throws RedisException if the quota of the client's table is exhausted */
     void takeQuota(Request request) {
-        if (request.command.keys() == Keys.NONE || protection.quotas().isEmpty()) {
+        if (protection.quotas().isEmpty() || request.command.keys() == Keys.NONE && !request.command.publishes()) {
             return;
         }
         int keys = request.command.keysOf(request).size();

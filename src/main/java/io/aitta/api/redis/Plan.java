@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.Broadcaster;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
@@ -9,13 +10,24 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
-sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone {
+sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone, Waiter {
     /**
      * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
      *
      * @param then builds the reply, or a plan for further work, from the replies of the steps, none of them an error
      */
     record Keyed(List<Step> steps, Function<List<RedisReply>, Plan> then) implements Plan {
+        /** Sends the messages that the steps have published. Completes when they are delivered; null if there are none. */
+        CompletionStage<?> publish(Broadcaster broadcaster) {
+            CompletionStage<?> last = null;
+            for (Step step : steps) {
+                if (step.outcome != null && step.outcome.getPublishedCount() > 0) {
+                    last = broadcaster.publish(step.partition.table(), step.outcome.getPublishedList());
+                }
+            }
+            return last;
+        }
+
         /** The plan that follows when all steps are done. Throws the first error of a step. */
         Plan next() {
             var replies = new ArrayList<RedisReply>(steps.size());

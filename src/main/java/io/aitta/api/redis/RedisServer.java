@@ -1,6 +1,8 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.AdmissionControl;
+import io.aitta.api.Broadcaster;
+import io.aitta.api.Call;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.TopologySource;
@@ -14,6 +16,8 @@ import io.aitta.node.metrics.Metrics;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Tls;
 import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.watch.ChangeAccess;
+import io.aitta.proto.v1.Admin;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -22,6 +26,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import jdk.net.ExtendedSocketOptions;
 import org.apache.pekko.Done;
 import org.apache.pekko.actor.typed.ActorSystem;
@@ -76,6 +81,9 @@ public final class RedisServer {
     public record NodeServices(
             NodeId self,
             PartitionAccess partitions,
+            ChangeAccess changes,
+            Broadcaster broadcaster,
+            Function<Call, Admin> admin,
             Routing routing,
             AdmissionControl admission,
             Metrics metrics,
@@ -94,9 +102,20 @@ public final class RedisServer {
     public static CompletionStage<RedisServer> open(
             ActorSystem<?> system, String host, RedisSettings settings, PortSecurity protection, NodeServices node) {
         var clients = new Clients(FileDescriptorLimit.forClients(settings.connections()));
-        var runner = new StepRunner(node.partitions(), node.routing(), (pause, work) -> system.scheduler()
-                .scheduleOnce(pause, work, system.executionContext()));
-        var services = new Services(node, new Permissions(protection), clients, new Cursors(), runner);
+        var tasks = new Tasks(system);
+        var runner = new StepRunner(node.partitions(), node.routing(), tasks::after);
+        var subscriptions = new Subscriptions();
+        var services = new Services(
+                node,
+                new Permissions(protection),
+                clients,
+                new Cursors(),
+                runner,
+                subscriptions,
+                new KeyspaceNotifications(node, tasks, subscriptions),
+                new BlockedClients(tasks),
+                new Monitors());
+        ClusterListener.start(services, tasks);
         var dispatch = new CommandDispatcher(new CommandTable(), services, new RequestRecorder(node.metrics()));
         var connections = KillSwitches.shared("redis-connections");
         var materializer = SystemMaterializer.get(system).materializer();

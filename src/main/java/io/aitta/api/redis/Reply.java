@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.RedisReply;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /** A reply to a command. It is written after the replies to all earlier commands. */
@@ -13,8 +14,20 @@ non-sealed interface Reply extends Plan {
     Reply QUEUED = status("QUEUED");
     Reply NIL = ReplyWriter::nil;
     Reply NIL_ARRAY = ReplyWriter::nilArray;
+    Reply NONE = to -> {};
 
     void write(ReplyWriter to);
+
+    /** Several replies to one command. */
+    static Reply sequence(List<Reply> replies) {
+        return to -> replies.forEach(reply -> reply.write(to));
+    }
+
+    static CompletableFuture<Reply> arrayWhenDone(List<CompletableFuture<Reply>> elements) {
+        return CompletableFuture.allOf(elements.toArray(CompletableFuture[]::new))
+                .thenApply(done ->
+                        array(elements.stream().map(CompletableFuture::join).toList()));
+    }
 
     /** Defers building a reply until it is written. Use this for replies that are far larger than their commands. */
     static Reply lazy(Supplier<Reply> reply) {

@@ -157,6 +157,11 @@ final class ReplyWriter {
         count('*', elements);
     }
 
+    /** Starts an out-of-band message. Write its elements next. */
+    void push(int elements) {
+        count(protocol < 3 ? '*' : '>', elements);
+    }
+
     /** Starts a map. Write its keys and values next. */
     void map(int pairs) {
         if (protocol < 3) {

@@ -31,6 +31,9 @@ final class Request extends Arguments {
     /** The approximate size of the request in memory. */
     final int byteCount;
 
+    /** Whether it is part of a transaction. */
+    boolean isQueued;
+
     private final List<byte[]> arguments;
     /** Looked up lazily. */
     private TableRoutes table;
@@ -46,6 +49,19 @@ final class Request extends Arguments {
             count += argument.length + RequestReader.ARGUMENT_OVERHEAD;
         }
         this.byteCount = count;
+    }
+
+    /** The same request for another table, or with newer routes. */
+    Request in(TableRoutes other) {
+        var copy = with(arguments);
+        copy.table = other;
+        return copy;
+    }
+
+    Request with(List<byte[]> otherArguments) {
+        var copy = new Request(command, client, services, otherArguments);
+        copy.table = table;
+        return copy;
     }
 
     byte[] raw(int position) {

@@ -3,13 +3,16 @@ package io.aitta.api.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.node.security.AuditLog;
+import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Role;
+import io.aitta.proto.v1.TableOptions;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /** Commands about the server as a whole. */
 final class ServerCommands {
@@ -90,10 +93,14 @@ final class ServerCommands {
         var settings = new LinkedHashMap<String, String>();
         settings.put("appendfsync", "always");
         settings.put("appendonly", "yes");
-        settings.put("databases", "1");
+        settings.put("databases", Integer.toString(Databases.TABLES.size()));
         settings.put("maxclients", Integer.toString(request.services.clients().limit()));
         settings.put("maxmemory", "0");
         settings.put("maxmemory-policy", "noeviction");
+        settings.put(
+                KeyspaceEvents.SETTING,
+                Databases.keyspaceEvents(request.services.routing().now(), request.client.table)
+                        .toString());
         settings.put(
                 "proto-max-bulk-len", Integer.toString(request.services.limits().valueBytes()));
         settings.put("save", "");
@@ -117,14 +124,46 @@ final class ServerCommands {
                 return Reply.of(settings);
             }
             case "SET" -> {
-                if (request.size() < 4) {
-                    throw request.wrongSubcommandArity();
-                }
-                throw new RedisException("ERR CONFIG SET failed (possibly related to argument '" + request.text(2)
-                        + "') - change the node's configuration file instead");
+                return setConfig(request);
             }
             default -> throw request.unknownSubcommand();
         }
+    }
+
+    /** Only keyspace notifications can be changed. Any other setting accepts the value that it has. */
+    private static Plan setConfig(Request request) {
+        if (request.size() < 4 || request.size() % 2 != 0) {
+            throw request.wrongSubcommandArity();
+        }
+        var settings = settings(request);
+        Plan plan = Reply.OK;
+        for (int i = 2; i < request.size(); i += 2) {
+            String name = request.text(i).toLowerCase(Locale.ROOT);
+            if (name.equals(KeyspaceEvents.SETTING)) {
+                plan = setKeyspaceEvents(request, request.text(i + 1));
+            } else if (!request.text(i + 1).equals(settings.get(name))) {
+                throw new RedisException("ERR CONFIG SET failed (possibly related to argument '" + name
+                        + "') - change the node's configuration file instead");
+            }
+        }
+        return plan;
+    }
+
+    private static Plan setKeyspaceEvents(Request request, String flags) {
+        var services = request.services;
+        String table = Databases.settingsTableOf(services.routing().now(), request.client.table);
+        services.permissions().requireAdmin(request, table);
+        var alter = AlterTableRequest.newBuilder()
+                .setName(table)
+                .setOptions(TableOptions.newBuilder().setKeyspaceEvents(flags))
+                .build();
+        return new Plan.Alone(() -> services.admin().alterTable(alter).thenCompose(altered -> {
+            services.permissions().auditChange(request, AuditLog.text(alter));
+            return services.notifications()
+                    .refresh()
+                    .thenApply(started -> Reply.OK)
+                    .completeOnTimeout(Reply.OK, services.node().deadline().toMillis(), TimeUnit.MILLISECONDS);
+        }));
     }
 
     // ---- INFO and others --------------------------------------------------------------------------------------------
@@ -155,6 +194,6 @@ final class ServerCommands {
                         .count())
                 .min()
                 .orElse(1);
-        return new Plan.Alone(() -> CompletableFuture.completedFuture(Reply.integer(voters / 2)));
+        return Reply.integer(voters / 2);
     }
 }

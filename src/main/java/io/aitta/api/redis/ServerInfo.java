@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.node.security.Role;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -16,6 +17,9 @@ import java.util.stream.IntStream;
 final class ServerInfo {
     private static final Set<String> ALL = Set.of("DEFAULT", "ALL", "EVERYTHING");
 
+    /** Charged for each reply, since a transaction may hold thousands. */
+    private static final int HEAP_BYTES = 16 << 10;
+
     private final Request request;
     private final Set<String> wanted;
     private final StringBuilder text = new StringBuilder();
@@ -26,21 +30,22 @@ final class ServerInfo {
     }
 
     CompletionStage<String> sections() {
-        var services = request.services;
-        var clients = services.clients();
-        long seconds = (System.currentTimeMillis() - clients.sinceMillis()) / 1000;
-        var server = new LinkedHashMap<String, Object>();
-        server.put("redis_version", ServerCommands.REDIS_VERSION);
-        server.put("redis_mode", "standalone");
-        server.put("server_name", "aitta");
-        server.put("aitta_node", services.node().self().value());
-        server.put("process_id", ProcessHandle.current().pid());
-        server.put("uptime_in_seconds", seconds);
-        server.put("uptime_in_days", seconds / 86_400);
-        section("Server", server);
-        section("Clients", Map.of("connected_clients", clients.count(), "maxclients", clients.limit()));
-        var runtime = Runtime.getRuntime();
-        section("Memory", Map.of("used_memory", runtime.totalMemory() - runtime.freeMemory(), "maxmemory", 0));
+        request.client.collected.require(HEAP_BYTES);
+        var clients = request.services.clients();
+        var subscriptions = request.services.subscriptions();
+        section("Server", server());
+        section(
+                "Clients",
+                Map.of(
+                        "connected_clients",
+                        clients.count(),
+                        "maxclients",
+                        clients.limit(),
+                        "blocked_clients",
+                        clients.all().stream()
+                                .filter(client -> client.waiter != null)
+                                .count()));
+        section("Memory", memory());
         section("Persistence", Map.of("loading", 0, "aof_enabled", 1));
         section(
                 "Stats",
@@ -48,16 +53,65 @@ final class ServerInfo {
                         "total_connections_received",
                         clients.connections(),
                         "total_commands_processed",
-                        clients.commands()));
+                        clients.commands(),
+                        "evicted_keys",
+                        0,
+                        "pubsub_channels",
+                        subscriptions.count(Subscription.Kind.CHANNEL),
+                        "pubsub_patterns",
+                        subscriptions.count(Subscription.Kind.PATTERN)));
         section("Replication", Map.of("role", "master", "connected_slaves", 0));
         section("Cluster", Map.of("cluster_enabled", 1));
-        if (!isWanted("Keyspace")) {
-            return CompletableFuture.completedFuture(text.toString());
-        }
-        return ScanCommands.count(request).thenApply(keys -> {
-            section("Keyspace", keys == 0 ? Map.of() : Map.of("db0", "keys=" + keys + ",expires=0,avg_ttl=0"));
+        return keyspace().thenApply(lines -> {
+            section("Keyspace", lines);
             return text.toString();
         });
+    }
+
+    private Map<String, Object> server() {
+        long seconds = (System.currentTimeMillis() - request.services.clients().sinceMillis()) / 1000;
+        String address = request.client.localAddress;
+        var server = new LinkedHashMap<String, Object>();
+        server.put("redis_version", ServerCommands.REDIS_VERSION);
+        server.put("redis_mode", "standalone");
+        server.put("server_name", "aitta");
+        server.put("aitta_node", request.services.node().self().value());
+        server.put("os", System.getProperty("os.name"));
+        server.put("arch_bits", 64);
+        server.put("process_id", ProcessHandle.current().pid());
+        server.put("tcp_port", address.substring(address.lastIndexOf(':') + 1));
+        server.put("uptime_in_seconds", seconds);
+        server.put("uptime_in_days", seconds / 86_400);
+        return server;
+    }
+
+    private static Map<String, ?> memory() {
+        long used = Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+        return Map.of(
+                "used_memory",
+                used,
+                "used_memory_human",
+                (used >> 20) + "M",
+                "maxmemory",
+                0,
+                "maxmemory_policy",
+                "noeviction");
+    }
+
+    private CompletionStage<Map<String, String>> keyspace() {
+        CompletionStage<Map<String, String>> all = CompletableFuture.completedFuture(new LinkedHashMap<>());
+        if (!isWanted("Keyspace")) {
+            return all;
+        }
+        for (var table : Databases.all(request, Role.READ_ONLY)) {
+            all = all.thenCombine(ScanCommands.count(request.in(table)), (lines, keys) -> {
+                if (keys > 0) {
+                    lines.put("db" + Databases.numberOf(table.name()), "keys=" + keys + ",expires=0,avg_ttl=0");
+                }
+                return lines;
+            });
+        }
+        return all;
     }
 
     private boolean isWanted(String section) {

@@ -1,14 +1,24 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.node.config.LimitSettings;
+import io.aitta.proto.v1.Admin;
 
 /**
  * The parts of the node and of its Redis port that commands use. Thread-safe.
  */
 record Services(
-        RedisServer.NodeServices node, Permissions permissions, Clients clients, Cursors cursors, StepRunner runner) {
+        RedisServer.NodeServices node,
+        Permissions permissions,
+        Clients clients,
+        Cursors cursors,
+        StepRunner runner,
+        Subscriptions subscriptions,
+        KeyspaceNotifications notifications,
+        BlockedClients blocked,
+        Monitors monitors) {
     LimitSettings limits() {
         return node.admission().limits();
     }
@@ -25,5 +35,20 @@ record Services(
     /** The deadline of a command that starts now, on the {@link System#nanoTime} clock. */
     long deadline() {
         return System.nanoTime() + node.deadline().toNanos();
+    }
+
+    /** For one call that starts now. It checks no permissions. */
+    Admin admin() {
+        return node.admin().apply(Call.ofOtherPort(deadline()));
+    }
+
+    /** Ends everything that a client waits for or listens to. */
+    void release(Client client) {
+        blocked.unblock(client, Reply.NONE);
+        monitors.remove(client);
+        if (client.subscriptionCount() > 0) {
+            subscriptions.removeAll(client);
+            notifications.stopIfUnused();
+        }
     }
 }

@@ -42,6 +42,9 @@ final class Step {
     /** Whether it was sent at least once with an unknown outcome. */
     boolean isPerhapsDone;
 
+    /** Whether the client has stopped waiting, so that a rejected write should not be retried. */
+    volatile boolean isAbandoned;
+
     /** Smaller steps that do the same if this one exceeds the limits of an operation; null if there are none. */
     Supplier<List<Step>> fallback;
 

@@ -107,6 +107,13 @@ final class StepRunner {
                 });
     }
 
+    /** Whether a step had no effect because its partition was unavailable. */
+    static boolean wasUnavailable(Step step) {
+        return step.error != null
+                && !step.isPerhapsDone
+                && (RETRYABLE.contains(step.error.reason()) || step.error.reason() == ErrorReason.DEADLINE_EXCEEDED);
+    }
+
     /** A group of steps that are sent, and retried, together. */
     private abstract class Group {
         final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -326,6 +333,9 @@ final class StepRunner {
          */
         private boolean maySendAgain(int position) {
             var step = steps.get(position);
+            if (step.isAbandoned && steps.stream().noneMatch(other -> other.isPerhapsDone)) {
+                return false;
+            }
             boolean isOvertaken =
                     !step.isPerhapsDone && position + 1 < steps.size() && steps.get(position + 1).isPerhapsDone;
             return step.error != null && mayTryAgain(step.error) && !isOvertaken && !isForgotten(step);

@@ -16,6 +16,8 @@ import io.aitta.proto.record.v1.WatchedKey;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 
 /**
  * MULTI, EXEC and WATCH. The queued commands run as one operation on a single partition's primary, and their effects
@@ -134,10 +136,12 @@ final class TransactionCommands {
             } catch (RuntimeException rejected) {
                 return error(rejected);
             }
-            if (plan instanceof Reply) {
+            if (plan instanceof Reply || plan instanceof Plan.Alone && command.command.keys() == Keys.NONE) {
                 return plan;
             }
-            if (!(plan instanceof Plan.Keyed keyed) || command.command.keys() == Keys.TABLE) {
+            if (!(plan instanceof Plan.Keyed keyed)
+                    || command.command.keys() == Keys.TABLE
+                            && (keyed.steps().size() > 1 || command.table().isSharded())) {
                 return Reply.error("ERR '" + command.command.name() + "' is not possible within a transaction");
             }
             command.command.keys().positions(command).forEach(key -> keys.add(command.bytes(key)));
@@ -163,19 +167,29 @@ final class TransactionCommands {
             });
         }
 
-        private Reply replies(List<RedisReply> ofSteps) {
-            var replies = new ArrayList<Reply>();
+        /** Asynchronous commands without keys, such as PUBLISH, start now that the writes are committed. */
+        private Plan replies(List<RedisReply> ofSteps) {
+            var replies = new ArrayList<CompletableFuture<Reply>>();
             int next = 0;
             for (Plan part : parts) {
                 if (part instanceof Plan.Keyed keyed) {
                     int count = keyed.steps().size();
-                    replies.add(reply(keyed, ofSteps.subList(next, next + count)));
+                    replies.add(CompletableFuture.completedFuture(reply(keyed, ofSteps.subList(next, next + count))));
                     next += count;
                 } else {
-                    replies.add((Reply) part);
+                    replies.add(
+                            part instanceof Plan.Alone async
+                                    ? start(async)
+                                    : CompletableFuture.completedFuture((Reply) part));
                 }
             }
-            return Reply.array(replies);
+            return new Plan.Alone(() -> Reply.arrayWhenDone(replies));
+        }
+
+        private static CompletableFuture<Reply> start(Plan.Alone plan) {
+            return CompletableFuture.completedFuture(plan.work())
+                    .thenCompose(Supplier::get)
+                    .exceptionally(Transaction::error);
         }
 
         private static Reply reply(Plan.Keyed plan, List<RedisReply> ofSteps) {
@@ -189,7 +203,7 @@ final class TransactionCommands {
             }
         }
 
-        private static Reply error(RuntimeException failure) {
+        private static Reply error(Throwable failure) {
             return Reply.error(Errors.of(failure).getMessage());
         }
     }

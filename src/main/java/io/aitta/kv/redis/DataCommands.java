@@ -26,6 +26,7 @@ public final class DataCommands {
     static {
         var registry = new Registry(COMMANDS);
         KeyCommands.register(registry);
+        Publications.register(registry);
         StringCommands.register(registry);
         HashCommands.register(registry);
     }

@@ -23,6 +23,7 @@ import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.ApplyStateRecord;
+import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.NodeRecord;
@@ -84,6 +85,7 @@ public final class CborMessageModule extends SimpleModule {
         addBytes(ApplyStateRecord.class, MessageLite::toByteArray, ApplyStateRecord::parseFrom);
         addBytes(StoredChanges.class, MessageLite::toByteArray, StoredChanges::parseFrom);
         addBytes(GetOperation.class, MessageLite::toByteArray, GetOperation::parseFrom);
+        addBytes(Broadcast.class, MessageLite::toByteArray, Broadcast::parseFrom);
         addBytes(GetOutcome.class, MessageLite::toByteArray, GetOutcome::parseFrom);
         addBytes(TableOptions.class, MessageLite::toByteArray, TableOptions::parseFrom);
         addBytes(

@@ -1,6 +1,8 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.AdmissionControl;
+import io.aitta.api.Broadcaster;
+import io.aitta.api.FakeChanges;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
@@ -8,6 +10,7 @@ import io.aitta.api.Routing;
 import io.aitta.common.NodeId;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.node.config.RedisSettings;
+import io.aitta.node.health.FakeHealth;
 import io.aitta.node.metrics.Metrics;
 import io.aitta.node.metrics.MetricsSettings;
 import io.aitta.node.metrics.Tracing;
@@ -16,6 +19,7 @@ import io.aitta.proto.v1.Topology;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.actor.typed.Props;
 
 /** A real port with partitions in memory behind it. */
 final class OpenRedisServer implements AutoCloseable {
@@ -27,6 +31,8 @@ final class OpenRedisServer implements AutoCloseable {
     final Metrics metrics = new Metrics(
             new MetricsSettings(3, 3, Duration.ofSeconds(1), Duration.ofMillis(100), 10, 1_000), Tracing.off(), "test");
     final ActorSystem<?> system = OpenServer.newSystem();
+    final Broadcaster broadcaster =
+            new Broadcaster(system, new NodeId("n1"), FakeHealth.where(node -> true), Props.empty());
     final RedisServer server;
 
     OpenRedisServer(Topology first, PortSecurity protection, int connections) {
@@ -43,6 +49,9 @@ final class OpenRedisServer implements AutoCloseable {
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),
                                 partitions,
+                                new FakeChanges(),
+                                broadcaster,
+                                null,
                                 new Routing(topology),
                                 new AdmissionControl(LIMITS),
                                 metrics,

@@ -194,4 +194,45 @@ class PermissionsTest {
         assertThat(client.call(words.toArray(String[]::new))).asList().hasSize(100);
         assertThat((String) client.call("GET", "key1")).startsWith("-TRYAGAIN requests to the table 'small'");
     }
+
+    @Test
+    void aMessageOnlyReachesClientsThatMayReadThePublishersTable() {
+        client.call("AUTH", READER);
+        assertThat((String) client.call("PUBLISH", "news", "x")).startsWith("-NOPERM ");
+        client.call("SUBSCRIBE", "news");
+        try (var publisher = open.client()) {
+            publisher.call("AUTH", "ops@orders", ADMIN);
+            assertThat(publisher.call("PUBLISH", "news", "secret")).isEqualTo(0L);
+            publisher.call("SELECT", "0");
+            assertThat(publisher.call("PUBLISH", "news", "public")).isEqualTo(1L);
+        }
+        assertThat(client.reply()).isEqualTo(List.of("message", "news", "public"));
+    }
+
+    @Test
+    void aWriterCannotAdministerOrCreateOtherDatabases() {
+        client.call("AUTH", WRITER);
+        for (String command : List.of(
+                "MONITOR",
+                "SELECT 1",
+                "CLIENT KILL ID 1",
+                "CLIENT UNBLOCK 1",
+                "CONFIG SET notify-keyspace-events KA")) {
+            assertThat((String) client.call(command.split(" "))).as(command).startsWith("-NOPERM ");
+        }
+    }
+
+    @Test
+    void monitorShowsCommandsButNoTokens() {
+        client.call("AUTH", ADMIN);
+        assertThat(client.call("MONITOR")).isEqualTo("OK");
+        try (var other = open.client()) {
+            other.call("AUTH", WRITER);
+            other.call("HELLO", "2", "AUTH", "writer", WRITER);
+            other.call("GET", "a\n\377");
+        }
+        assertThat((String) client.reply()).endsWith("] \"AUTH\" \"(redacted)\"");
+        assertThat((String) client.reply()).contains("HELLO").doesNotContain(WRITER);
+        assertThat((String) client.reply()).endsWith("] \"GET\" \"a\\n\\xff\"");
+    }
 }

@@ -370,7 +370,7 @@ class RedisServerTest {
         assertThat(client.call("GET", "where")).isNull();
         assertThat(client.call("SELECT", "0")).isEqualTo("OK");
         assertThat(client.call("GET", "where")).isEqualTo("default");
-        assertThat(client.call("SELECT", "1")).isEqualTo("-ERR DB index is out of range");
+        assertThat(client.call("SELECT", "16")).isEqualTo("-ERR DB index is out of range");
         assertThat((String) client.call("SELECT", "nosuch")).startsWith("-ERR there is no table 'nosuch'");
         assertThat((String) client.call("SELECT", "_meta")).startsWith("-ERR the table '_meta' is a system table");
         assertThat(client.call("AUTH", "default@orders", "x")).isEqualTo("OK");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.aitta.api.AdmissionControl;
+import io.aitta.api.FakeChanges;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.Routing;
 import io.aitta.common.NodeId;
@@ -181,6 +182,9 @@ class RedisWriteLimitsTest {
                                         method.getName().equals("get")
                                                 ? read
                                                 : method.invoke(open.partitions, arguments)),
+                                new FakeChanges(),
+                                open.broadcaster,
+                                null,
                                 new Routing(open.topology),
                                 new AdmissionControl(OpenRedisServer.LIMITS),
                                 open.metrics,

@@ -64,7 +64,7 @@ public final class RespClient implements AutoCloseable {
             case ':' -> Long.parseLong(rest);
             case '$', '=' -> rest.equals("-1") ? null : bytes(Integer.parseInt(rest));
             case '_' -> null;
-            case '*', '~' -> rest.equals("-1") ? null : list(Integer.parseInt(rest));
+            case '*', '~', '>' -> rest.equals("-1") ? null : list(Integer.parseInt(rest));
             case '%' -> list(2 * Integer.parseInt(rest));
             default -> throw new AssertionError("no reply begins with " + line);
         };

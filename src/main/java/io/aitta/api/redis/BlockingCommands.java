@@ -1,0 +1,84 @@
+package io.aitta.api.redis;
+
+import io.aitta.kv.redis.Blocking;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/** Plans commands that may block. An attempt runs the command without blocking, and replies nil if it finds nothing. */
+final class BlockingCommands {
+    private static final byte[] BEFORE_FIRST_ID = ascii("0-0");
+
+    private BlockingCommands() {}
+
+    static Plan plan(Request request, DataCommand command) {
+        var attempt = attempt(request);
+        var blocking = command.blocking(request).orElse(null);
+        if (blocking == null || request.isQueued) {
+            return attempt;
+        }
+        if (command.isRead()) {
+            var newest = IntStream.range(request.size() - blocking.keys().size(), request.size())
+                    .filter(position -> request.text(position).equals("$"))
+                    .toArray();
+            if (newest.length > 0) {
+                return withLastIds(request, blocking, newest);
+            }
+        }
+        var waiter = new Waiter(request, blocking);
+        // A pop must not overtake clients that wait. XREADGROUP cannot queue up: it may ask for its own pending
+        // entries.
+        if (blocking.type() != ValueType.VALUE_TYPE_STREAM
+                && request.services.blocked().hasRivalsOf(waiter)) {
+            waiter.onTimeout = orElse(attempt, Reply.NIL_ARRAY);
+            return waiter;
+        }
+        return orElse(attempt, waiter);
+    }
+
+    /** The plan has one step. */
+    static Plan.Keyed attempt(Request request) {
+        return (Plan.Keyed) CommandPlanner.plan(request, DataCommands.named(request.command.name()));
+    }
+
+    static boolean isNil(RedisReply reply) {
+        return reply.getKind() == RedisReply.Kind.NIL || reply.getKind() == RedisReply.Kind.NIL_ARRAY;
+    }
+
+    private static Plan orElse(Plan.Keyed attempt, Plan ifNil) {
+        return new Plan.Keyed(
+                attempt.steps(),
+                replies -> isNil(replies.get(0)) ? ifNil : attempt.then().apply(replies));
+    }
+
+    /** Replaces each {@code $} of XREAD with the stream's last id, so that all attempts mean the same entries. */
+    private static Plan withLastIds(Request request, Blocking blocking, int[] positions) {
+        var reads = new ArrayList<Step>();
+        for (int position : positions) {
+            byte[] key = request.raw(position - blocking.keys().size());
+            var last =
+                    request.with(List.of(ascii("xrevrange"), key, ascii("+"), ascii("-"), ascii("COUNT"), ascii("1")));
+            reads.addAll(new CommandPlanner(last, DataCommands.named("xrevrange"), last.from(1)).steps());
+        }
+        return new Plan.Keyed(reads, replies -> {
+            var arguments =
+                    IntStream.range(0, request.size()).mapToObj(request::raw).toArray(byte[][]::new);
+            for (int i = 0; i < positions.length; i++) {
+                var entries = replies.get(i).getElementsList();
+                arguments[positions[i]] = entries.isEmpty()
+                        ? BEFORE_FIRST_ID
+                        : entries.get(0).getElements(0).getText().toByteArray();
+            }
+            return plan(request.with(List.of(arguments)), DataCommands.named(request.command.name()));
+        });
+    }
+
+    private static byte[] ascii(String text) {
+        return text.getBytes(StandardCharsets.US_ASCII);
+    }
+}

@@ -1,0 +1,133 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.ApiException;
+import io.aitta.api.RoutingTable;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Numbers;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.node.security.Role;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Redis's numbered databases. Database 0 is the table {@code default}; 1 to 15 are single-partition tables of these names,
+ * which SELECT creates. Together they act as one Redis server, and each other table acts as a server of its own.
+ */
+final class Databases {
+    /** The tables, by the numbers of their databases. */
+    static final List<String> TABLES = IntStream.range(0, 16)
+            .mapToObj(number -> number == 0 ? Client.DEFAULT_TABLE : Integer.toString(number))
+            .toList();
+
+    private Databases() {}
+
+    /** 0 for a table that is not a numbered database. */
+    static int numberOf(String table) {
+        return Math.max(0, TABLES.indexOf(table));
+    }
+
+    /** The argument of SELECT for a table. */
+    static String labelOf(String table) {
+        return table.equals(Client.DEFAULT_TABLE) ? "0" : table;
+    }
+
+    /** SELECT NUMBER or SELECT TABLE. */
+    static Plan select(Request request) {
+        return afterCreating(request, () -> {
+            String table = request.text(1);
+            if (Numbers.read(request.bytes(1)).isPresent()
+                    && !request.services.routing().now().hasTable(table)) {
+                if (!table.equals("0")) {
+                    throw new RedisException("ERR DB index is out of range");
+                }
+                table = Client.DEFAULT_TABLE;
+            }
+            choose(request, table);
+            return Reply.OK;
+        });
+    }
+
+    static void choose(Request request, String table) {
+        if (table.startsWith("_")) {
+            throw new RedisException("ERR the table '" + table + "' is a system table");
+        }
+        request.services.table(table);
+        request.client.table = table;
+    }
+
+    /** Creates the database of a SELECT if it is missing. Anyone who may write to it may do that. */
+    static Plan afterCreating(Request select, Supplier<Reply> then) {
+        String table = select.text(1);
+        var services = select.services;
+        if (numberOf(table) == 0 || services.routing().now().hasTable(table)) {
+            return then.get();
+        }
+        services.permissions().require(select, caller -> caller.require(Role.READ_WRITE, table));
+        var create = CreateTableRequest.newBuilder()
+                .setName(table)
+                .setSinglePartition(true)
+                .build();
+        return new Plan.Alone(() -> services.admin()
+                .createTable(create)
+                .handle((created, failure) -> {
+                    if (failure == null) {
+                        services.permissions().auditChange(select, "created the table " + table);
+                    } else if (ApiException.of(failure).reason() != ErrorReason.TABLE_EXISTS) {
+                        throw Errors.of(failure);
+                    }
+                    return table;
+                })
+                .thenCompose(exists -> whenKnown(services, table))
+                .thenApply(known -> then.get()));
+    }
+
+    /** Another node may have created the table a moment ago. */
+    private static CompletableFuture<Void> whenKnown(Services services, String table) {
+        var known = new CompletableFuture<Void>();
+        Runnable check = () -> {
+            if (services.routing().now().hasTable(table)) {
+                known.complete(null);
+            }
+        };
+        var subscription = services.node().topology().subscribe(topology -> check.run());
+        check.run();
+        return known.completeOnTimeout(null, services.node().deadline().toMillis(), TimeUnit.MILLISECONDS)
+                .thenRun(subscription::close);
+    }
+
+    /** The tables that a command on all databases covers: those for which the client has the role. */
+    static List<TableRoutes> all(Request request, Role role) {
+        var routing = request.services.routing().now();
+        var client = request.client;
+        return (TABLES.contains(client.table) ? TABLES.stream().filter(routing::hasTable) : Stream.of(client.table))
+                .filter(table -> client.may(role, table))
+                .map(routing::table)
+                .toList();
+    }
+
+    static Plan flushAll(Request request) {
+        var steps = all(request, Role.READ_WRITE).stream()
+                .flatMap(table -> new CommandPlanner(request.in(table), DataCommands.named("flushall"), request.from(1))
+                        .steps().stream())
+                .toList();
+        return new Plan.Keyed(steps, replies -> Reply.OK);
+    }
+
+    /** The table whose options hold the Redis settings for a table. */
+    static String settingsTableOf(RoutingTable routing, String table) {
+        return numberOf(table) > 0 && routing.hasTable(Client.DEFAULT_TABLE) ? Client.DEFAULT_TABLE : table;
+    }
+
+    static KeyspaceEvents keyspaceEvents(RoutingTable routing, String table) {
+        String holder = settingsTableOf(routing, table);
+        return KeyspaceEvents.of(
+                routing.hasTable(holder) ? routing.table(holder).keyspaceEvents() : "");
+    }
+}

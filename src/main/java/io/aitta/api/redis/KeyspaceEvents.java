@@ -1,0 +1,100 @@
+package io.aitta.api.redis;
+
+import com.google.common.base.CharMatcher;
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Publication;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * A value of Redis's setting {@code notify-keyspace-events}, which decides what is published for a change.
+ *
+ * @param flags in the order of {@link #FLAGS}, with A expanded
+ */
+record KeyspaceEvents(String flags) {
+    static final String SETTING = "notify-keyspace-events";
+    /** The names of all channels with notifications begin with this. */
+    static final ByteString CHANNEL_PREFIX = ByteString.copyFromUtf8("__key");
+
+    private static final String ALL_CLASSES = "g$lshzxetd";
+    private static final String FLAGS = ALL_CLASSES + "nKEm";
+
+    /** Ignores characters that are not flags. */
+    static KeyspaceEvents of(String setting) {
+        return new KeyspaceEvents(
+                CharMatcher.anyOf(setting.replace("A", ALL_CLASSES)).retainFrom(FLAGS));
+    }
+
+    boolean isEnabled() {
+        return (has('K') || has('E')) && CharMatcher.anyOf(ALL_CLASSES).matchesAnyOf(flags);
+    }
+
+    private boolean has(char flag) {
+        return flags.indexOf(flag) >= 0;
+    }
+
+    void publish(String database, Change change, Consumer<Publication> to) {
+        for (String event : eventsOf(change)) {
+            if (!has(classOf(event, change))) {
+                continue;
+            }
+            var name = ByteString.copyFromUtf8(event);
+            if (has('K')) {
+                to.accept(message("__keyspace@" + database + "__:", change.getKey(), name));
+            }
+            if (has('E')) {
+                to.accept(message("__keyevent@" + database + "__:", name, change.getKey()));
+            }
+        }
+    }
+
+    private static Publication message(String prefix, ByteString subject, ByteString payload) {
+        return Publication.newBuilder()
+                .setChannel(ByteString.copyFromUtf8(prefix).concat(subject))
+                .setPayload(payload)
+                .build();
+    }
+
+    private static List<String> eventsOf(Change change) {
+        String event = change.getEvent();
+        if (event.equals(KeySpace.SILENT)) {
+            return List.of();
+        }
+        if (!event.isEmpty()) {
+            boolean isEmptied = change.getKind() == Change.Kind.DELETE && change.getTypeValue() != 0;
+            return isEmptied ? List.of(event, "del") : List.of(event);
+        }
+        boolean expires = change.getExpiresAtMillis() != 0;
+        return switch (change.getKind()) {
+            case SET -> expires ? List.of("set", "expire") : List.of("set");
+            case DELETE -> List.of("del");
+            case EXPIRED -> List.of("expired");
+            case EXPIRY_CHANGED -> List.of(expires ? "expire" : "persist");
+            default -> List.of();
+        };
+    }
+
+    private static char classOf(String event, Change change) {
+        return switch (event) {
+            case "del", "expire", "persist", "rename_from", "rename_to", "copy_to", "restore" -> 'g';
+            case "expired" -> 'x';
+            default ->
+                switch (change.getType()) {
+                    case VALUE_TYPE_LIST -> 'l';
+                    case VALUE_TYPE_SET -> 's';
+                    case VALUE_TYPE_HASH -> 'h';
+                    case VALUE_TYPE_SORTED_SET -> 'z';
+                    case VALUE_TYPE_STREAM -> 't';
+                    default -> '$';
+                };
+        };
+    }
+
+    /** As CONFIG GET shows it. */
+    @Override
+    public String toString() {
+        return flags.replace(ALL_CLASSES, "A");
+    }
+}

@@ -1,0 +1,99 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.MemoryBudget.Reservation;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What other threads send to a connection: published messages, the lines of MONITOR, and the request to disconnect. A
+ * message is written after the replies to the commands that began before it arrived, as if the server had one thread.
+ */
+final class Outbox {
+    private static final Logger LOG = LoggerFactory.getLogger(Outbox.class);
+    /** Redis's default limit for subscribers. The memory budget may disconnect a client earlier. */
+    private static final int MAX_BYTES = 32 << 20;
+
+    private static final int MESSAGE_OVERHEAD_BYTES = 160;
+
+    private record Message(Reply content, int bytes, long afterCommands) {}
+
+    private final String address;
+    private final Queue<Message> messages = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean isWakePending = new AtomicBoolean();
+    private volatile Reservation memory = Reservation.NONE;
+    private volatile Runnable wake = () -> {};
+    private volatile boolean isDisconnected;
+
+    // Only the connection's thread writes these.
+    private volatile long commandsBegun;
+    private long repliesWritten;
+
+    Outbox(String address) {
+        this.address = address;
+    }
+
+    /** @param bytes the size of the content */
+    void push(Reply content, int bytes) {
+        if (isDisconnected) {
+            return;
+        }
+        var message = new Message(content, bytes + MESSAGE_OVERHEAD_BYTES, commandsBegun);
+        memory.add(message.bytes());
+        messages.add(message);
+        if (memory.bytes() > MAX_BYTES) {
+            LOG.warn(
+                    "Closing the Redis connection from {}: it has not read {} MiB of messages",
+                    address,
+                    MAX_BYTES >> 20);
+            disconnect();
+        } else if (!isWakePending.getAndSet(true)) {
+            wake.run();
+        }
+    }
+
+    /** Closes the connection without waiting for its replies. */
+    void disconnect() {
+        isDisconnected = true;
+        messages.clear();
+        wake.run();
+    }
+
+    // ---- for the connection's thread ----------------------------------------------------------------------------
+
+    void open(Reservation reservation, Runnable wakeConnection) {
+        memory = reservation;
+        wake = wakeConnection;
+        reservation.onRelease(messages::clear);
+    }
+
+    boolean isDisconnected() {
+        return isDisconnected;
+    }
+
+    void commandBegun() {
+        commandsBegun++;
+    }
+
+    void replyWritten() {
+        repliesWritten++;
+    }
+
+    /**
+     * Removes the next message; null if none may be written now.
+     *
+     * @param isBlocked whether the client is blocked. Messages do not wait for that reply
+     */
+    Reply poll(boolean isBlocked) {
+        isWakePending.set(false);
+        var next = messages.peek();
+        if (next == null || next.afterCommands() > repliesWritten && !isBlocked) {
+            return null;
+        }
+        messages.poll();
+        memory.add(-next.bytes());
+        return next.content();
+    }
+}

@@ -1,0 +1,125 @@
+package io.aitta.api.redis;
+
+import io.aitta.api.redis.Subscription.Kind;
+import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.Publications;
+import io.aitta.proto.record.v1.Broadcast;
+import io.aitta.proto.record.v1.Publication;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** Publish and subscribe. Every message goes to every node, so a subscription is local and takes effect at once. */
+final class PubSubCommands {
+    private PubSubCommands() {}
+
+    /** Replies with the number of receivers in the cluster, when all nodes have the message. */
+    static Plan publish(Request request) {
+        var message = Broadcast.newBuilder().setTable(request.client.table).setPublication(Publications.of(request));
+        return new Plan.Alone(() -> send(request, message));
+    }
+
+    private static CompletableFuture<Reply> send(Request request, Broadcast.Builder message) {
+        var broadcaster = request.services.node().broadcaster();
+        broadcaster.requireCapacity();
+        return broadcaster.send(message.build()).thenApply(Reply::integer);
+    }
+
+    /** Confirms the subscriptions when no later message can be missed. */
+    static Plan subscribe(Request request, Kind kind) {
+        var services = request.services;
+        request.from(1).forEach(Publications::channel);
+        return new Plan.Alone(() -> {
+            var confirmations = new ArrayList<Reply>();
+            for (var name : request.from(1)) {
+                services.subscriptions().add(request.client, kind, name);
+                confirmations.add(confirmation(request, kind, Reply.bulk(name)));
+            }
+            var ready = services.node().broadcaster().joined();
+            if (request.from(1).stream()
+                    .map(request.client.subscriptions(kind)::get)
+                    .anyMatch(subscription -> subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX))) {
+                ready = ready.thenCompose(joined -> services.notifications().refresh());
+            }
+            // An error reply would leave the client unaware of its subscriptions.
+            return ready.orTimeout(services.node().deadline().toMillis(), TimeUnit.MILLISECONDS)
+                    .handle((done, timeout) -> {
+                        if (timeout != null) {
+                            request.client.outbox.disconnect();
+                        }
+                        return Reply.sequence(confirmations);
+                    });
+        });
+    }
+
+    static Plan unsubscribe(Request request, Kind kind) {
+        var own = request.client.subscriptions(kind);
+        var replies = new ArrayList<Reply>();
+        for (var name : request.size() > 1 ? request.from(1) : List.copyOf(own.keySet())) {
+            var subscription = own.get(name);
+            if (subscription != null) {
+                request.services.subscriptions().remove(subscription);
+                replies.add(to -> subscription.hasEnded = true);
+            }
+            replies.add(confirmation(request, kind, Reply.bulk(name)));
+        }
+        request.services.notifications().stopIfUnused();
+        return replies.isEmpty() ? confirmation(request, kind, Reply.NIL) : Reply.sequence(replies);
+    }
+
+    private static Reply confirmation(Request request, Kind kind, Reply name) {
+        int shards = request.client.subscriptions(Kind.SHARD).size();
+        int count = kind == Kind.SHARD ? shards : request.client.subscriptionCount() - shards;
+        return to -> {
+            to.push(3);
+            to.bulk(request.command.name());
+            name.write(to);
+            to.integer(count);
+        };
+    }
+
+    static Plan pubsub(Request request) {
+        return switch (request.word(1)) {
+            case "CHANNELS" -> channels(request, Kind.CHANNEL);
+            case "SHARDCHANNELS" -> channels(request, Kind.SHARD);
+            case "NUMSUB" -> countSubscribers(request, false);
+            case "SHARDNUMSUB" -> countSubscribers(request, true);
+            case "NUMPAT" -> {
+                ServerCommands.requireSize(request, 2);
+                yield Reply.integer(request.services
+                        .subscriptions()
+                        .names(Kind.PATTERN, request.client)
+                        .count());
+            }
+            default -> throw request.unknownSubcommand();
+        };
+    }
+
+    private static Plan channels(Request request, Kind kind) {
+        if (request.size() > 3) {
+            throw request.wrongSubcommandArity();
+        }
+        var pattern = request.size() == 3 ? new Glob(request.raw(2)) : Glob.ALL;
+        return Reply.lazy(() -> Reply.bulks(request.services
+                .subscriptions()
+                .names(kind, request.client)
+                .filter(name -> pattern.matches(name.toByteArray()))
+                .toList()));
+    }
+
+    private static Plan countSubscribers(Request request, boolean sharded) {
+        var query = Broadcast.newBuilder().setTable(request.client.table);
+        return new Plan.Alone(() -> {
+            var elements = new ArrayList<CompletableFuture<Reply>>();
+            for (var name : request.from(2)) {
+                var channel = Publication.newBuilder()
+                        .setChannel(Publications.channel(name))
+                        .setSharded(sharded);
+                elements.add(CompletableFuture.completedFuture(Reply.bulk(name)));
+                elements.add(send(request, query.setCountSubscribers(channel)));
+            }
+            return Reply.arrayWhenDone(elements);
+        });
+    }
+}

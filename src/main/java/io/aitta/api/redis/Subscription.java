@@ -1,0 +1,68 @@
+package io.aitta.api.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.Glob;
+import io.aitta.proto.record.v1.Publication;
+
+/** One client's subscription to a channel or a pattern. */
+final class Subscription {
+    private static final int OVERHEAD_BYTES = 512;
+    /** The heap size of a compiled pattern, for each of its bytes. */
+    private static final int PATTERN_BYTES = 80;
+
+    enum Kind {
+        CHANNEL(""),
+        PATTERN("p"),
+        SHARD("s");
+
+        /** Of the words in commands and messages, as in {@code psubscribe} and {@code pmessage}. */
+        final String prefix;
+
+        Kind(String prefix) {
+            this.prefix = prefix;
+        }
+    }
+
+    final Client client;
+    final Kind kind;
+    final ByteString name;
+    /** Null unless the name is a pattern. */
+    final Glob pattern;
+
+    /** Whether the client has been told of the end. Confined to the connection's thread. */
+    boolean hasEnded;
+
+    Subscription(Client client, Kind kind, ByteString name) {
+        this.client = client;
+        this.kind = kind;
+        this.name = name;
+        this.pattern = kind == Kind.PATTERN ? new Glob(name.toByteArray()) : null;
+    }
+
+    int heapBytes() {
+        return OVERHEAD_BYTES + name.size() * (pattern == null ? 1 : PATTERN_BYTES);
+    }
+
+    /** Whether a channel whose name begins with the prefix may match. */
+    boolean mayMatch(ByteString prefix) {
+        var literal = pattern == null ? name : ByteString.copyFrom(pattern.prefix());
+        return literal.startsWith(prefix) || pattern != null && prefix.startsWith(literal);
+    }
+
+    void deliver(Publication message) {
+        client.outbox.push(to -> write(message, to), message.getSerializedSize());
+    }
+
+    private void write(Publication message, ReplyWriter to) {
+        if (hasEnded) {
+            return;
+        }
+        to.push(pattern == null ? 3 : 4);
+        to.bulk(kind.prefix + "message");
+        if (pattern != null) {
+            to.bulk(name);
+        }
+        to.bulk(message.getChannel());
+        to.bulk(message.getPayload());
+    }
+}

@@ -1,0 +1,112 @@
+package io.aitta.api.redis;
+
+import com.google.common.collect.Iterables;
+import com.google.protobuf.ByteString;
+import io.aitta.api.redis.Subscription.Kind;
+import io.aitta.node.security.Role;
+import io.aitta.proto.record.v1.Publication;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+
+/**
+ * The subscriptions of this node's clients. As in Redis, channels are independent of databases. But each message has the
+ * table of its publisher, and only reaches clients that may read that table.
+ *
+ * <p>Thread-safe, but only a client's own connection may change its subscriptions.
+ */
+final class Subscriptions {
+    private final Map<Kind, Map<ByteString, Set<Subscription>>> byName = new EnumMap<>(Kind.class);
+    private final AtomicInteger toKeyspace = new AtomicInteger();
+
+    Subscriptions() {
+        for (var kind : Kind.values()) {
+            byName.put(kind, new ConcurrentHashMap<>());
+        }
+    }
+
+    void add(Client client, Kind kind, ByteString name) {
+        if (client.subscriptions(kind).containsKey(name)) {
+            return;
+        }
+        var subscription = new Subscription(client, kind, name);
+        client.subscriptionMemory.require(subscription.heapBytes());
+        client.subscriptions(kind).put(name, subscription);
+        toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? 1 : 0);
+        byName.get(kind).compute(name, (same, others) -> {
+            Set<Subscription> all = others == null ? ConcurrentHashMap.newKeySet(1) : others;
+            all.add(subscription);
+            return all;
+        });
+    }
+
+    void remove(Subscription subscription) {
+        subscription.client.subscriptions(subscription.kind).remove(subscription.name);
+        subscription.client.subscriptionMemory.add(-subscription.heapBytes());
+        toKeyspace.addAndGet(subscription.mayMatch(KeyspaceEvents.CHANNEL_PREFIX) ? -1 : 0);
+        byName.get(subscription.kind).computeIfPresent(subscription.name, (name, all) -> {
+            all.remove(subscription);
+            return all.isEmpty() ? null : all;
+        });
+    }
+
+    /** Also drops the messages that are not written yet. */
+    void removeAll(Client client) {
+        for (var kind : Kind.values()) {
+            for (var subscription : List.copyOf(client.subscriptions(kind).values())) {
+                remove(subscription);
+                subscription.hasEnded = true;
+            }
+        }
+    }
+
+    /** Whether any subscription may match a keyspace notification. */
+    boolean wantsKeyspaceEvents() {
+        return toKeyspace.get() > 0;
+    }
+
+    /** Returns the number of receivers. */
+    int deliver(String table, Publication message) {
+        var receivers = toChannel(table, message);
+        if (!message.getSharded()) {
+            byte[] channel = message.getChannel().toByteArray();
+            for (var ofPattern : byName.get(Kind.PATTERN).values()) {
+                var any = Iterables.getFirst(ofPattern, null);
+                if (any != null && any.pattern.matches(channel)) {
+                    receivers.addAll(readers(table, ofPattern));
+                }
+            }
+        }
+        receivers.forEach(subscription -> subscription.deliver(message));
+        return receivers.size();
+    }
+
+    /** The subscriptions that would get a message, apart from patterns. */
+    List<Subscription> toChannel(String table, Publication message) {
+        var channels = byName.get(message.getSharded() ? Kind.SHARD : Kind.CHANNEL);
+        return readers(table, channels.getOrDefault(message.getChannel(), Set.of()));
+    }
+
+    private static List<Subscription> readers(String table, Set<Subscription> subscriptions) {
+        var readers = new ArrayList<>(subscriptions);
+        readers.removeIf(subscription -> !subscription.client.may(Role.READ_ONLY, table));
+        return readers;
+    }
+
+    /** The channels or patterns with a subscriber whose table the viewer may read. */
+    Stream<ByteString> names(Kind kind, Client viewer) {
+        return byName.get(kind).entrySet().stream()
+                .filter(named ->
+                        named.getValue().stream().anyMatch(other -> viewer.may(Role.READ_ONLY, other.client.table)))
+                .map(Map.Entry::getKey);
+    }
+
+    int count(Kind kind) {
+        return byName.get(kind).size();
+    }
+}

@@ -1,0 +1,18 @@
+package io.aitta.api.redis;
+
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import org.apache.pekko.actor.Cancellable;
+import org.apache.pekko.actor.typed.ActorSystem;
+
+/** Runs tasks on the threads of the port, which log their exceptions. */
+record Tasks(ActorSystem<?> system) implements Executor {
+    @Override
+    public void execute(Runnable task) {
+        system.executionContext().execute(task);
+    }
+
+    Cancellable after(Duration delay, Runnable task) {
+        return system.scheduler().scheduleOnce(delay, task, system.executionContext());
+    }
+}

@@ -1,0 +1,46 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.proto.record.v1.Publication;
+
+/** The arguments of PUBLISH and SPUBLISH. Methods throw {@link RedisException}. */
+public final class Publications {
+    /** Each message's channel is matched against all patterns, which is slow for long names. */
+    private static final int MAX_CHANNEL_BYTES = 4096;
+
+    private Publications() {}
+
+    static void register(Registry registry) {
+        registry.add("publish", 3, DataCommand.Access.SHRINK, Keys.NONE, Publications::publish);
+        registry.add("spublish", 3, DataCommand.Access.SHRINK, Keys.NONE, Publications::publish);
+    }
+
+    public static Publication of(Arguments command) {
+        if (command.bytes(2).size() > SizeLimits.OPERATION) {
+            throw RedisException.tooLarge("message", SizeLimits.OPERATION);
+        }
+        return Publication.newBuilder()
+                .setChannel(channel(command.bytes(1)))
+                .setPayload(command.bytes(2))
+                .setSharded(command.word(0).equals("SPUBLISH"))
+                .build();
+    }
+
+    /** Checks the name of a channel. */
+    public static ByteString channel(ByteString name) {
+        if (name.size() > MAX_CHANNEL_BYTES) {
+            throw RedisException.tooLarge("channel name", MAX_CHANNEL_BYTES);
+        }
+        return name;
+    }
+
+    /** Publishes from a script. The message is sent after the commit, so the reply cannot count its receivers. */
+    private static DataCommand.Action publish(Invocation call) {
+        var publication = of(call);
+        return keys -> {
+            keys.publish(publication);
+            return Replies.integer(0);
+        };
+    }
+}

@@ -1,0 +1,58 @@
+package io.aitta.api.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+class PubSubTest extends RedisNodeFixture {
+    @Test
+    void channelsPatternsAndShardChannelsGetTheirMessages() {
+        var subscriber = send(connect(), "SUBSCRIBE a1", "PSUBSCRIBE a?", "SSUBSCRIBE a1", "PING");
+        expect(subscriber, "[subscribe, a1, 1]", "[psubscribe, a?, 2]", "[ssubscribe, a1, 1]", "[pong, ]");
+        assertThat((String) subscriber.call("GET", "k")).startsWith("-ERR Can't execute 'get'");
+
+        expect(send(client, "PUBLISH a1 x", "SPUBLISH a1 y", "PUBSUB NUMSUB a1"), "2", "1", "[a1, 1]");
+        expect(subscriber, "[message, a1, x]", "[pmessage, a?, a1, x]", "[smessage, a1, y]");
+
+        expect(send(subscriber, "UNSUBSCRIBE", "RESET"), "[unsubscribe, a1, 1]", "RESET");
+        expect(send(client, "PUBLISH a1 x"), "0");
+    }
+
+    @Test
+    void aTransactionPublishesOnlyIfItCommitsAndItsReplyComesFirst() {
+        client.call("HELLO", "3");
+        client.call("SUBSCRIBE", "b");
+        expect(send(client, "WATCH k", "SET k 1", "MULTI", "PUBLISH b no", "EXEC"), "OK", "OK", "OK", "QUEUED", "null");
+        send(client, "MULTI", "PUBLISH b yes", "INCR k", "EXEC");
+        expect(client, "OK", "QUEUED", "QUEUED", "[1, 2]", "[message, b, yes]");
+    }
+
+    @Test
+    @Tag("slow")
+    void aSubscriberThatDoesNotReadIsDisconnectedAndOthersMissNothing() {
+        connect().call("SUBSCRIBE", "flood");
+        var reader = connect();
+        reader.call("SUBSCRIBE", "flood");
+        String payload = "x".repeat(500_000);
+        Object receivers = 2L;
+        for (int i = 0; i < 200 && receivers.equals(2L); i++) {
+            receivers = client.call("PUBLISH", "flood", i + payload);
+            assertThat(reader.reply()).isEqualTo(List.of("message", "flood", i + payload));
+        }
+        assertThat(receivers).isEqualTo(1L);
+    }
+
+    @Test
+    void keyspaceNotificationsBeginWithTheSubscriptionAndIncludeExpiry() {
+        send(client, "CONFIG SET notify-keyspace-events K$x", "CONFIG GET notify-*", "SET k early");
+        expect(client, "OK", "[notify-keyspace-events, $xK]", "OK");
+        String channel = "__keyspace@" + table + "__:k";
+        var subscriber = connect();
+        subscriber.call("SUBSCRIBE", channel);
+
+        send(client, "DEL k", "SET k v PX 20");
+        expect(subscriber, "[message, " + channel + ", set]", "[message, " + channel + ", expired]");
+    }
+}

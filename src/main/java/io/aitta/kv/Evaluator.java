@@ -6,6 +6,7 @@ import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ public final class Evaluator {
     /** The oldest entry first. */
     private final ArrayDeque<Pending> pending = new ArrayDeque<>();
 
-    private SlotRange slots;
+    private final SlotRange slots;
     private long timestampMillis;
     private long revision;
     private boolean mayHoldHashes;
@@ -106,6 +107,13 @@ public final class Evaluator {
         return batch.finish();
     }
 
+    /** Returns the entry for a split. The evaluator must be discarded afterwards, because its slots are outdated. */
+    public byte[] split(Split split) {
+        var batch = new Batch(0);
+        batch.effects.setSplit(split);
+        return batch.finish().entry();
+    }
+
     /** Reports that the store has applied the oldest pending entry. */
     public void applied() {
         pending.removeFirst();
@@ -131,7 +139,7 @@ public final class Evaluator {
     /** The entry that is being filled. */
     private final class Batch {
         private final long maxBytes;
-        private final MeteredRows rows = new MeteredRows(rowsWithPending());
+        private final MeteredRows rows = new MeteredRows(rowsWithPending(), slots);
         private final KeySpace keys = new KeySpace(rows, slots, timestampMillis, revision, mayHoldHashes);
         private final OperationExecutor executor = new OperationExecutor(keys);
         private final Effects.Builder effects = Effects.newBuilder();
@@ -160,6 +168,10 @@ public final class Evaluator {
         }
 
         private boolean add(Operation operation) {
+            // Before the session, whose outcome may be that of an attempt with fewer slots.
+            if (operation.hasSlots() && !operation.getSlots().equals(SlotRanges.encode(slots))) {
+                return admit(wrongPartition().toByteArray(), 0);
+            }
             var stamp = operation.hasSession() ? operation.getSession() : null;
             int keysChecksum = stamp == null ? 0 : OperationKeys.checksum(operation);
             if (stamp != null) {
@@ -196,12 +208,18 @@ public final class Evaluator {
                 return executor.apply(operation);
             } catch (MeteredRows.LimitExceeded exceeded) {
                 return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
+            } catch (WrongPartition foreignKey) {
+                return wrongPartition();
             } catch (RowReader.Failure failure) {
                 throw failure;
             } catch (RuntimeException bug) {
                 bugs.add(bug);
                 return Rejected.outcome(ErrorReason.INTERNAL, "the operation failed and had no effect: " + bug);
             }
+        }
+
+        private Outcome wrongPartition() {
+            return Rejected.outcome(ErrorReason.WRONG_PARTITION, WrongPartition.describe(slots));
         }
 
         /** Adds an outcome, unless that makes the entry too large. The first one always fits. */

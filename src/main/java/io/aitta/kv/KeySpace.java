@@ -67,8 +67,8 @@ public final class KeySpace {
     }
 
     /** A view for a read on any replica, with the same limits. Writing to it is a bug. */
-    static KeySpace readOnly(RowReader rows, long nowMillis) {
-        var keys = new KeySpace(new MeteredRows(rows), SlotRange.ALL, nowMillis, 0, true);
+    static KeySpace readOnly(RowReader rows, SlotRange slots, long nowMillis) {
+        var keys = new KeySpace(new MeteredRows(rows, slots), slots, nowMillis, 0, true);
         keys.isReadOnly = true;
         return keys;
     }
@@ -141,7 +141,7 @@ public final class KeySpace {
         return revision + 1;
     }
 
-    /** The slots that the partition owns; all of them in a read-only view. */
+    /** The slots that the partition owns; all of them in a single-value view. */
     public SlotRange slots() {
         return slots;
     }

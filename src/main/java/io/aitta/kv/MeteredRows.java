@@ -1,11 +1,13 @@
 package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import java.util.function.BiPredicate;
 
 /**
  * The rows that the operations of one log entry read and write, and the one place that limits their work. An operation
- * that exceeds a limit is aborted with {@link LimitExceeded} at once, whatever it was doing.
+ * that exceeds a limit is aborted with {@link LimitExceeded} at once, whatever it was doing. One that touches a row of
+ * another partition is aborted with {@link WrongPartition}.
  */
 final class MeteredRows implements RowReader, RowLayout.Writer {
 
@@ -20,6 +22,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     private final RowBatch batch = new RowBatch();
     private final RowReader view;
+    private final SlotRange slots;
 
     private long readBytes;
     private long rowBytes;
@@ -30,7 +33,8 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     private long logBytesAtSavepoint;
 
     /** @param base the rows before this entry */
-    MeteredRows(RowReader base) {
+    MeteredRows(RowReader base, SlotRange slots) {
+        this.slots = slots;
         view = batch.over(base);
     }
 
@@ -103,14 +107,14 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     @Override
     public byte[] get(byte[] key) {
-        byte[] row = view.get(key);
+        byte[] row = view.get(WrongPartition.check(key, slots));
         countRead(key, row);
         return row;
     }
 
     @Override
     public boolean visit(byte[] from, byte[] to, boolean reverse, BiPredicate<byte[], byte[]> visitor) {
-        return view.visit(from, to, reverse, (key, row) -> {
+        return view.visit(WrongPartition.check(from, slots), to, reverse, (key, row) -> {
             countRead(key, row);
             return visitor.test(key, row);
         });
@@ -124,18 +128,18 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     @Override
     public void put(byte[] key, byte[] row) {
         countWritten(key.length + row.length);
-        batch.put(key, row);
+        batch.put(WrongPartition.check(key, slots), row);
     }
 
     @Override
     public void delete(byte[] key) {
         countWritten(key.length);
-        batch.delete(key);
+        batch.delete(WrongPartition.check(key, slots));
     }
 
     @Override
     public void deleteRange(byte[] from, byte[] to) {
         countWritten(from.length + to.length);
-        batch.deleteRange(from, to);
+        batch.deleteRange(WrongPartition.check(from, slots), to);
     }
 }

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.GetOperation;
@@ -34,8 +35,8 @@ public final class Queries {
      * @param rows must not change during the call
      * @throws RowReader.Failure if they cannot be read
      */
-    public static GetOutcome serve(GetOperation get, RowReader rows, long nowMillis) {
-        return serve(get, KeySpace.readOnly(rows, nowMillis));
+    public static GetOutcome serve(GetOperation get, RowReader rows, SlotRange slots, long nowMillis) {
+        return serve(get, KeySpace.readOnly(rows, slots, nowMillis));
     }
 
     private static GetOutcome serve(GetOperation get, KeySpace keys) {
@@ -59,7 +60,7 @@ public final class Queries {
             return Replies.error(rejected.reason(), rejected.getMessage());
         } catch (MeteredRows.LimitExceeded exceeded) {
             return Replies.error(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
-        } catch (RowReader.Failure failure) {
+        } catch (RowReader.Failure | WrongPartition failure) {
             throw failure;
         } catch (RuntimeException bug) {
             // A bug in a command must not stop the replica. The node that received the command logs the error.

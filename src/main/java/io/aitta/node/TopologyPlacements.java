@@ -146,6 +146,16 @@ final class TopologyPlacements implements Placements {
     }
 
     @Override
+    public List<PartitionInfo> siblingsOf(PartitionId partition) {
+        return siblingsIn(topology.get(), partition);
+    }
+
+    private static List<PartitionInfo> siblingsIn(Topology topology, PartitionId partition) {
+        var named = topology.partitionsOf(partition.table());
+        return named.isEmpty() || named.get(0).id().tableEpoch() == partition.tableEpoch() ? named : List.of();
+    }
+
+    @Override
     public Optional<NodeId> primaryOf(PartitionId partition) {
         return topology.get()
                 .partition(partition)
@@ -197,6 +207,7 @@ final class TopologyPlacements implements Placements {
         return !isMeta(partition)
                 && now.epoch().value() >= partition.tableEpoch()
                 && now.epoch().value() > 0
-                && now.partition(partition).isEmpty();
+                // A split may be applied here before its topology arrives, so only a missing table counts.
+                && siblingsIn(now, partition).isEmpty();
     }
 }

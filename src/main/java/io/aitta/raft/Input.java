@@ -15,6 +15,18 @@ public sealed interface Input {
      */
     record Join(Term atLeast) implements Input {}
 
+    /**
+     * The group has committed this entry, or a later one. If the log has it, it is applied. A replica whose log ends
+     * before it does not stand for election. The step has no events.
+     */
+    record Committed(LogIndex index, Term term) implements Input {}
+
+    /**
+     * A split has just created the group, whose replicas start at slightly different times. The one beside the parent's
+     * primary stands for election at once, and the others give it a head start.
+     */
+    record Forked(boolean isFavorite) implements Input {}
+
     /** Appends a batch to the log. The same step yields {@link Effect.Accepted} or {@link Effect.Declined}. */
     record Propose(byte[] batch) implements Input {}
 

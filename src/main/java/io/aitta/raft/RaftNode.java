@@ -52,6 +52,9 @@ public final class RaftNode {
     /** When this replica starts an election, unless it hears from a primary first. */
     private long electionAt = NEVER;
 
+    /** Until this time, pre-votes are repeated quickly, because the other voters are only just starting. */
+    private long eagerUntil = Long.MIN_VALUE;
+
     private int failedElections;
     private final Set<NodeId> votes = new HashSet<>();
     /** The newest committed entry that another voter has reported in its response to a pre-vote. */
@@ -154,6 +157,10 @@ public final class RaftNode {
             bootstrap(bootstrap.membership(), ready, nowNanos);
         } else if (input instanceof Input.Join join) {
             join(join.atLeast(), ready);
+        } else if (input instanceof Input.Committed entry) {
+            committed(entry.term(), entry.index(), ready);
+        } else if (input instanceof Input.Forked forked) {
+            forked(forked.isFavorite(), nowNanos);
         } else if (input instanceof Input.Recover recover) {
             recover(recover.survivors(), ready, nowNanos);
         } else if (input instanceof Input.SnapshotReady snapshot) {
@@ -455,19 +462,27 @@ public final class RaftNode {
         if (enterIfNewer(reply.term(), ready, now) || role != Status.Role.PRE_CANDIDATE) {
             return;
         }
-        if (!rules.mayHold(reportedCommitTerm, reportedCommitIndex, reply.committedTerm(), reply.committed())) {
-            reportedCommitTerm = reply.committedTerm();
-            reportedCommitIndex = reply.committed();
-        }
+        noteCommitted(reply.committedTerm(), reply.committed());
         awaitedVoters.remove(from);
         if (reply.granted()) {
             votes.add(from);
         }
         // A voter that has not responded yet may know of more committed entries, unless the group has just been
-        // bootstrapped.
-        boolean isNew = state.log().lastIndex().equals(LogIndex.ZERO);
+        // created.
+        boolean isNew = state.log().lastIndex().equals(LogIndex.ZERO) || now < eagerUntil;
         if (mayStartElection() && (awaitedVoters.isEmpty() || isNew)) {
+            if (now < eagerUntil) {
+                eagerUntil = now;
+                electionAt = now + config.electionRetryNanos();
+            }
             startElection(false, ready);
+        }
+    }
+
+    private void noteCommitted(Term term, LogIndex index) {
+        if (!rules.mayHold(reportedCommitTerm, reportedCommitIndex, term, index)) {
+            reportedCommitTerm = term;
+            reportedCommitIndex = index;
         }
     }
 
@@ -604,8 +619,9 @@ public final class RaftNode {
         role = Status.Role.PRE_CANDIDATE;
         votes.clear();
         votes.add(self);
-        long pause = new Backoff(config.electionRetryNanos(), 8 * config.electionRetryNanos()).delay(failedElections);
-        failedElections++;
+        long pause = now < eagerUntil
+                ? config.commitNoticeNanos() / 4 + 1
+                : new Backoff(config.electionRetryNanos(), 8 * config.electionRetryNanos()).delay(failedElections++);
         electionAt = now + pause + jitter.below(pause);
         var membership = state.membership();
         if (rules.quorum(membership) == 1 && mayStartElection()) {
@@ -740,6 +756,29 @@ public final class RaftNode {
             if (knownPrimary.isEmpty()) {
                 scheduleElection(now, membership);
             }
+        }
+    }
+
+    private void committed(Term term, LogIndex index, Ready ready) {
+        noteCommitted(term, index);
+        var log = state.log();
+        if (index.isAfter(commit)
+                && log.covers(index)
+                && log.termAt(index).equals(term)
+                && !snapshots.needsSnapshot()) {
+            commitTo(index, ready);
+        }
+    }
+
+    private void forked(boolean isFavorite, long now) {
+        if (role != Status.Role.FOLLOWER || knownPrimary.isPresent()) {
+            return;
+        }
+        if (isFavorite) {
+            eagerUntil = now + config.leaseNanos();
+            electionAt = now;
+        } else {
+            scheduleElection(now + config.electionRetryNanos());
         }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.SizeLimits;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
@@ -144,7 +145,7 @@ public final class MemoryState implements RowReader {
     /** The outcome of a get at {@code nowMillis}. */
     public GetOutcome get(GetOperation get, long nowMillis) {
         if (!Queries.needsOnlyValue(get)) {
-            return Queries.serve(get, this, nowMillis);
+            return Queries.serve(get, this, SlotRange.ALL, nowMillis);
         }
         var row = Optional.ofNullable(rows.get(RowLayout.value(get.getKey())));
         return Queries.serve(get, row.map(bytes -> parse(StoredValue.parser(), bytes)), nowMillis);

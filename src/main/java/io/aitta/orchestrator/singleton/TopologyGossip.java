@@ -126,12 +126,17 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
 
     private Behavior<Message> take(Topology topology) {
         view.offer(topology);
-        return caching || timers.isTimerActive(CacheNow.class) ? this : onCacheNow();
+        return caching || timers.isTimerActive(CacheNow.class) && !hasNewPartitions() ? this : onCacheNow();
+    }
+
+    /** Requests for the child of a split wait until it is on disk, so there is no pause then. */
+    private boolean hasNewPartitions() {
+        return view.current().partitionCount() > view.onDisk().partitionCount();
     }
 
     private Behavior<Message> onCacheNow() {
         Topology topology = view.current();
-        if (topology == view.onDisk()) {
+        if (caching || topology == view.onDisk()) {
             return this;
         }
         caching = true;
@@ -151,6 +156,6 @@ final class TopologyGossip extends AbstractBehavior<TopologyGossip.Message> {
             getContext().getLog().warn("The topology could not be written to disk; trying again", cached.failure());
         }
         timers.startSingleTimer(CacheNow.class, new CacheNow(), cached.failure() == null ? CACHE_PAUSE : CACHE_RETRY);
-        return this;
+        return cached.failure() == null && hasNewPartitions() ? onCacheNow() : this;
     }
 }

@@ -33,15 +33,24 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     private final PartitionId id;
     private final ReplicaContext replicaContext;
     private final Consumer<ActorRef<Replica.Command>> passivate;
+    private final Replica.LogFactory logs;
     private final StashBuffer<Replica.Command> waiting;
     private final TimerScheduler<Replica.Command> timers;
 
     static Behavior<Replica.Command> create(
             PartitionId id, ReplicaContext replicaContext, Consumer<ActorRef<Replica.Command>> passivate) {
+        return create(id, replicaContext, passivate, ReplicaLog::create);
+    }
+
+    static Behavior<Replica.Command> create(
+            PartitionId id,
+            ReplicaContext replicaContext,
+            Consumer<ActorRef<Replica.Command>> passivate,
+            Replica.LogFactory logs) {
         return Behaviors.withStash(
                 WAITING,
                 waiting -> Behaviors.setup(context -> Behaviors.withTimers(
-                        timers -> new AbsentReplica(context, timers, id, replicaContext, passivate, waiting))));
+                        timers -> new AbsentReplica(context, timers, id, replicaContext, passivate, logs, waiting))));
     }
 
     private AbsentReplica(
@@ -50,8 +59,10 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
             PartitionId id,
             ReplicaContext replicaContext,
             Consumer<ActorRef<Replica.Command>> passivate,
+            Replica.LogFactory logs,
             StashBuffer<Replica.Command> waiting) {
         super(context);
+        this.logs = logs;
         this.id = id;
         this.replicaContext = replicaContext;
         this.passivate = passivate;
@@ -77,7 +88,8 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
     static boolean mayBegin(PartitionId id, ReplicaContext replicaContext) {
         return replicaContext.placements().isHeldBy(replicaContext.self(), id)
                 && !replicaContext.replicas().leaving().contains(id)
-                && !replicaContext.replicas().isSuspended();
+                && !replicaContext.replicas().isSuspended()
+                && replicaContext.splits().mayStart(id);
     }
 
     private Behavior<Replica.Command> onWake() {
@@ -85,7 +97,7 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
             return this;
         }
         getContext().cancelReceiveTimeout();
-        return waiting.unstashAll(Replica.create(id, replicaContext, passivate));
+        return waiting.unstashAll(Replica.create(id, replicaContext, passivate, logs));
     }
 
     private Behavior<Replica.Command> onRequest(Replica.Request request) {
@@ -111,9 +123,10 @@ final class AbsentReplica extends AbstractBehavior<Replica.Command> {
                         .findFirst();
     }
 
-    /** Whether the newest topology assigns the partition to this node, and its replica may start soon. */
+    /** Whether the topology assigns the partition to this node or is about to, and its replica may start soon. */
     private boolean isToCome() {
-        return replicaContext.placements().holdersOf(id).contains(replicaContext.self())
+        return (replicaContext.splits().isUnannounced(id)
+                        || replicaContext.placements().holdersOf(id).contains(replicaContext.self()))
                 && !replicaContext.replicas().isSuspended();
     }
 

@@ -2,6 +2,8 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.SlotRanges;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -65,6 +67,12 @@ public final class LocalReplica {
      * invalid.
      */
     volatile long leasedSinceNanos = Long.MAX_VALUE;
+    /**
+     * Whether this primary has proposed a split and not applied it yet. Its lease does not count meanwhile: the other
+     * replicas may learn of the commit first, and the child's voters have promised nothing.
+     */
+    volatile boolean isSplitting;
+
     /** Whether the log takes the next batch before the earlier ones are committed. */
     volatile boolean batchesMayOverlap;
 
@@ -173,7 +181,7 @@ public final class LocalReplica {
 
     /** Whether a replica with this status may serve strong reads. */
     private boolean isLeased(Status now) {
-        return now != null && !clock.hasJumpedSince(leasedSinceNanos) && now.mayRead(clock.nanos());
+        return now != null && !isSplitting && !clock.hasJumpedSince(leasedSinceNanos) && now.mayRead(clock.nanos());
     }
 
     /** The monotonic time of this node. */
@@ -244,6 +252,11 @@ public final class LocalReplica {
         return store.applyState().getAppliedIndex();
     }
 
+    /** The slots that the store owns. */
+    SlotRange slots() {
+        return SlotRanges.of(store.applyState());
+    }
+
     /** Stores evidence of how fresh this replica is: see {@link StalenessTracker}. */
     public void offerEvidence(long index, long sentNanos) {
         staleness.offer(index, sentNanos, appliedIndex());
@@ -269,7 +282,11 @@ public final class LocalReplica {
         return ReadLevel.EVENTUAL.equals(level) && hasApplied() ? new ReadLevel.Session(0) : level;
     }
 
-    /** Reads keys if this replica may serve the read without asking other replicas; empty if it may not now. */
+    /**
+     * Reads keys if this replica may serve the read without asking other replicas; empty if it may not now.
+     *
+     * @throws io.aitta.kv.WrongPartition if it does not own all of them
+     */
     public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
         return read(level, leased -> readApplied(gets, leased), unused -> {});
     }
@@ -363,6 +380,7 @@ public final class LocalReplica {
         }
         return level instanceof ReadLevel.Eventual eventual
                 && isMember()
+                && hasApplied()
                 && (eventual.maxStalenessMillis() == 0 || isWithin(eventual.maxStalenessMillis()));
     }
 

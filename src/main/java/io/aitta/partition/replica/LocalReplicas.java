@@ -47,6 +47,12 @@ public final class LocalReplicas {
 
     private volatile boolean suspended;
 
+    /** Whether a replica has found, since this process started, that the disk was restored to an earlier state. */
+    volatile boolean isDiskRestored;
+
+    /** Called when a split or a snapshot has changed the slots of a replica, so that others may be able to start. */
+    volatile Runnable onSlotsChanged = () -> {};
+
     public LocalReplicas() {
         this(new NodeClock());
     }

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
 import java.util.List;
@@ -39,6 +40,11 @@ public interface Placements {
 
     /** The nodes that hold the partition; empty if there is no such partition, or none is known yet. */
     List<NodeId> holdersOf(PartitionId partition);
+
+    /** All partitions of the partition's table in the newest topology, by id; empty if the table is not known. */
+    default List<PartitionInfo> siblingsOf(PartitionId partition) {
+        return List.of();
+    }
 
     /** The primary that was last reported. */
     Optional<NodeId> primaryOf(PartitionId partition);

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.kv.Evaluator;
+import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -60,14 +61,10 @@ class Proposer {
 
     /** Evaluates the first writes. The caller must append the entry to the log. */
     Proposal evaluate(List<Replica.Write> writes, Status status) {
-        if (evaluator == null) {
-            ReplicaStore store = local.store();
-            evaluator = new Evaluator(store.rows(), store.applyState());
-        }
-        term = status.term();
+
         var operations = new ArrayList<byte[]>();
         writes.forEach(write -> operations.addAll(write.operations()));
-        var result = evaluator.evaluate(operations, local.nowMillis(), batchBytes);
+        var result = evaluatorFor(status).evaluate(operations, local.nowMillis(), batchBytes);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
         var evaluated = new ArrayList<Replica.Write>(writes.size());
@@ -86,6 +83,26 @@ class Proposer {
         return new Proposal(result.entry(), evaluated, result.outcomes(), rest);
     }
 
+    /**
+     * Returns the entry for a split, which the caller must append to the log. It is a barrier: nothing is evaluated
+     * until it is applied, so the store alone says which slots the partition owns.
+     */
+    byte[] split(Split split, Status status) {
+        byte[] entry = evaluatorFor(status).split(split);
+        evaluator = null;
+        local.isSplitting = true;
+        return entry;
+    }
+
+    private Evaluator evaluatorFor(Status status) {
+        if (evaluator == null) {
+            ReplicaStore store = local.store();
+            evaluator = new Evaluator(store.rows(), store.applyState());
+        }
+        term = status.term();
+        return evaluator;
+    }
+
     /** Called when the store has applied a data entry. */
     void applied(Term entryTerm) {
         if (evaluator != null && entryTerm.equals(term)) {
@@ -97,6 +114,9 @@ class Proposer {
     void onStatus(Status status) {
         if (status.role() != Status.Role.PRIMARY || !status.term().equals(term)) {
             evaluator = null;
+        }
+        if (local.isSplitting && (status.role() != Status.Role.PRIMARY || mayEvaluate(status))) {
+            local.isSplitting = false;
         }
     }
 }

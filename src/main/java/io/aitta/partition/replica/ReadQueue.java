@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.SizeLimits;
+import io.aitta.kv.WrongPartition;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -157,6 +158,9 @@ final class ReadQueue {
             var found = local.stalls.watch(() -> local.read(keys.gets(), level));
             found.ifPresent(values -> send(read, values));
             return found.isPresent();
+        } catch (WrongPartition wrong) {
+            read.reject(ErrorReason.WRONG_PARTITION, wrong.getMessage());
+            return true;
         } catch (StoreException failure) {
             var rejection = local.unreadable(failure);
             read.reject(rejection.reason(), rejection.message());

@@ -42,6 +42,10 @@ public record ReplicaContext(
     /** The dispatcher for bulk reads and writes of the store. */
     public static final String BULK_DISPATCHER = "aitta.bulk-dispatcher";
 
+    LocalSplits splits() {
+        return new LocalSplits(this);
+    }
+
     /** Whether this is another node, and can be reached. */
     boolean reaches(NodeId node) {
         return !node.equals(self) && health.isReachable(node);

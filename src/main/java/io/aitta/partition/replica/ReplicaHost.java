@@ -60,8 +60,12 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
     private final Set<PartitionId> unsure;
 
     public static Behavior<Command> create(ReplicaContext replicaContext, ReplicaEntities entities) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, entities)));
+        return create(replicaContext, () -> entities.start(replicaContext));
+    }
+
+    static Behavior<Command> create(ReplicaContext replicaContext, Runnable startEntities) {
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new ReplicaHost(context, timers, replicaContext, startEntities)));
     }
 
     /**
@@ -88,7 +92,7 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             ReplicaContext replicaContext,
-            ReplicaEntities entities) {
+            Runnable startEntities) {
         super(context);
         this.replicaContext = replicaContext;
         this.timers = timers;
@@ -99,7 +103,8 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
         var self = context.getSelf();
         // A replica that has failed is started again.
         replicaContext.replicas().onRemoved(id -> self.tell(Review.INSTANCE));
-        entities.start(replicaContext);
+        replicaContext.replicas().onSlotsChanged = () -> self.tell(Review.INSTANCE);
+        startEntities.run();
         context.getSelf().tell(Review.INSTANCE);
     }
 
@@ -140,6 +145,9 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
             // The replicas are being stopped. Waking them would delay the shutdown of Cluster Sharding.
             return this;
         }
+        replicaContext.replicas().all().stream()
+                .filter(LocalReplica::isPrimary)
+                .forEach(primary -> primary.log.tell(ReplicaLog.SplitIfDue.INSTANCE));
         boolean missing = false;
         for (var id : replicaContext.placements().heldBy(replicaContext.self())) {
             unsure.remove(id);
@@ -162,11 +170,14 @@ public final class ReplicaHost extends AbstractBehavior<ReplicaHost.Command> {
 
     private Set<PartitionId> present() {
         replicaContext.replicas().all().forEach(replica -> leftBehind.add(replica.id()));
+        // A split also creates children that never start here.
+        leftBehind.addAll(replicaContext.store().partitions());
         return Set.copyOf(leftBehind);
     }
 
     private boolean isToGo(PartitionId id) {
         return replicaContext.placements().isGone(id)
+                || replicaContext.splits().isDuplicate(id)
                 || replicaContext.placements().isElsewhere(replicaContext.self(), id) && !unsure.contains(id);
     }
 

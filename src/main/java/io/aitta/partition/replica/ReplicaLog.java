@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
+import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
@@ -28,6 +29,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.DispatcherSelector;
 import org.apache.pekko.actor.typed.TypedActorContext;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
@@ -61,6 +63,11 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
 
     /** A batch from the parent. The response is {@link Replica.Appended} or {@link Replica.Returned}. */
     record Propose(List<Replica.Write> writes) implements Command {}
+
+    /** The topology may give this partition fewer slots than it owns. */
+    enum SplitIfDue implements Command {
+        INSTANCE
+    }
 
     /** Asks for a report on the group; empty unless this is its primary. */
     record Inspect(CompletableFuture<Optional<PartitionReport>> response) implements Command {}
@@ -219,12 +226,16 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 if (command != bootstrapOrJoin) {
                     return Effect().stash();
                 }
+                replicaContext.splits().parentOf(id).ifPresent(from -> prepareElection(from.id(), state));
                 var ready = raft.decide(bootstrapOrJoin.input(), local.nowNanos());
                 bootstrapOrJoin = null;
                 return handleReady(ready, state, true, () -> {});
             }
             if (command instanceof Propose propose) {
                 return propose(propose.writes(), state);
+            }
+            if (command instanceof SplitIfDue) {
+                return splitIfDue(state);
             }
             if (command instanceof EntriesRead read) {
                 var entries = entriesOf(
@@ -235,11 +246,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 return decide(new Input.LogRead(read.request().peer(), entries), state);
             }
             if (command instanceof Fetched fetched) {
-                var input = snapshot.fetched(fetched);
-                return input.isPresent()
-                        ? handleReady(
-                                raft.decide(input.get(), local.nowNanos()), state, false, () -> openChanges(state))
-                        : Effect().none();
+                return onFetched(fetched, state);
             }
             if (command instanceof KeepHistory keep) {
                 return snapshot.isFetchedBy(keep.by())
@@ -298,7 +305,15 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         var log = state.durable().log();
         var first = LogIndex.max(new LogIndex(local.appliedIndex()), log.base()).next();
-        if (log.isResident(first) || first.isAfter(log.lastIndex())) {
+        if (state.sequenceNumber() == 0 && replicaContext.splits().parentOf(id).isPresent()) {
+            // The store has no write-ahead log. A child must not promise anything while a crash could undo its split.
+            var blocking = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
+            context.pipeToSelf(
+                    CompletableFuture.runAsync(replicaContext.store()::flush, blocking),
+                    (done, failure) -> failure == null
+                            ? new Begin(List.of())
+                            : new ReadFailed(replicaContext.self(), first, failure));
+        } else if (log.isResident(first) || first.isAfter(log.lastIndex())) {
             context.getSelf().tell(new Begin(List.of()));
         } else {
             readLog(replicaContext.self(), first, Long.MAX_VALUE, state, Begin::new);
@@ -318,7 +333,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             BinlogState state, Command command) {
         if (command instanceof ReadFailed failed) {
             throw new IllegalStateException(
-                    "the binlog of " + id + " cannot be read from entry " + failed.from(), failed.cause());
+                    "the binlog of " + id + " cannot continue from entry " + failed.from(), failed.cause());
         }
         if (!(command instanceof Begin begin)) {
             return Effect().stash();
@@ -326,7 +341,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var durable = state.durable();
         var applyState = local.store().applyState();
         var applied = new LogIndex(applyState.getAppliedIndex());
-        if (state.sequenceNumber() == 0 && applied.isAfter(LogIndex.ZERO)) {
+        if (state.sequenceNumber() == 0 && applied.isAfter(LogIndex.ZERO) && !LocalSplits.isNewChild(applyState)) {
             // Without its votes and its newest writes, the replica would mistake the store for a snapshot.
             String evidence = "its binlog is missing, but the store has applied it up to " + applied;
             corruption.report("the replica of " + id, evidence);
@@ -349,12 +364,17 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         var membership = BinlogCodec.decode(applyState.getMembership());
         var ready = recovering(
                 () -> raft.start(local.nowNanos(), applied, new Term(applyState.getAppliedTerm()), membership));
-        if (!ready.events().isEmpty()) {
+        if (!ready.events().isEmpty() && state.sequenceNumber() > 0) {
             // The store has a snapshot that the binlog does not know. If flushing it has failed, and only this log was
             // restarted, the snapshot is not on disk yet.
             replicaContext.store().flush();
         }
-        var initialVoters = replicaContext.placements().initialVotersOf(id, replicaContext.self());
+        var initialVoters = replicaContext
+                .placements()
+                .initialVotersOf(id, replicaContext.self())
+                // A restored disk may have forgotten a child together with its votes.
+                .filter(voters -> !replicaContext.replicas().isDiskRestored
+                        || replicaContext.splits().parentOf(id).isEmpty());
         bootstrapOrJoin = new Decide(
                 initialVoters.isPresent()
                         ? new Input.Bootstrap(initialVoters.get())
@@ -370,6 +390,15 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                         applied);
         local.changes().suspend();
         return handleReady(ready, state, false, () -> openChanges(state));
+    }
+
+    /** A child that has missed its split starts with an empty log. It may vote, but must never be elected without data. */
+    private void prepareElection(PartitionId from, BinlogState state) {
+        finish(raft.decide(new Input.Committed(LogIndex.ZERO.next(), Term.ZERO), local.nowNanos()), state);
+        if (LocalSplits.isNewChild(local.store().applyState())) {
+            var beside = replicaContext.replicas().get(from);
+            finish(raft.decide(new Input.Forked(beside != null && beside.isPrimary()), local.nowNanos()), state);
+        }
     }
 
     /** Lets watchers read the binlog, which must agree with the store. */
@@ -411,6 +440,34 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         proposedBytes = proposal.entry().length;
         replicaContext.replicas().pacer().proposed(proposedBytes, local.nowNanos());
         return decide(new Input.Propose(proposal.entry()), state);
+    }
+
+    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> splitIfDue(BinlogState state) {
+        var status = raft.status(local.nowNanos());
+        return dueSplit(status)
+                .map(split -> decide(new Input.Propose(local.stalls.watch(() -> proposer.split(split, status))), state))
+                .orElseGet(Effect()::none);
+    }
+
+    private Optional<Split> dueSplit(Status status) {
+        return status.serving() && proposer.mayEvaluate(status)
+                ? replicaContext.splits().due(id, local.slots()).filter(split -> raft.checkProposal()
+                        .isEmpty())
+                : Optional.empty();
+    }
+
+    private org.apache.pekko.persistence.typed.javadsl.Effect<BinlogEvent, BinlogState> onFetched(
+            Fetched fetched, BinlogState state) {
+        var input = snapshot.fetched(fetched);
+        if (input.isEmpty()) {
+            return Effect().none();
+        }
+        // The snapshot lacks the children's rows. If this replica was in the majority for a split, it must keep them.
+        fetched.snapshot().stream()
+                .flatMap(staged -> staged.applyState().getSplitsList().stream())
+                .map(split -> new Input.Committed(new LogIndex(split.getIndex()), new Term(split.getTerm())))
+                .forEach(split -> finish(raft.decide(split, local.nowNanos()), state));
+        return handleReady(raft.decide(input.get(), local.nowNanos()), state, false, () -> openChanges(state));
     }
 
     /** @param after runs when the events are durable and all effects are done */
@@ -470,11 +527,13 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             inFlight.skippedTo(index);
             local.awaitsSnapshot = false;
             local.notifyProgress();
+            replicaContext.replicas().onSlotsChanged.run();
             replicaContext.metrics().snapshotInstalled();
             context.getLog().info("Replica {} installed a snapshot up to {}", id, index);
         } else if (effect instanceof Effect.DiscardSnapshot) {
             snapshot.discard();
         } else if (effect instanceof Effect.VoteLost lost) {
+            replicaContext.replicas().isDiskRestored = true;
             context.getLog()
                     .error(
                             "The disk of replica {} was restored to an earlier state: its log ends at {}, but it has"
@@ -488,6 +547,7 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
     private void apply(Effect.Apply apply, BinlogState state) {
         // A secondary's acknowledgement need not wait for its store.
         Round.beforeSlowStep();
+        var owned = local.slots();
         for (var index = apply.from(); !index.isAfter(apply.to()); index = index.next()) {
             var entry = state.durable().log().entry(index);
             local.applying = index.value();
@@ -498,6 +558,14 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
                 return null;
             });
             inFlight.applied(index, entry.term());
+        }
+        if (!owned.equals(local.slots())) {
+            context.getLog()
+                    .info(
+                            "Replica {} has split, and keeps the slots up to {}",
+                            id,
+                            local.slots().last());
+            replicaContext.replicas().onSlotsChanged.run();
         }
         // An offer that was sent before the last snapshot was installed may have started another fetch.
         snapshot.cancel();
@@ -566,6 +634,9 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
         }
         if (before == null || !before.membership().equals(now.membership())) {
             reportUnreachable(now.membership().all());
+        }
+        if (dueSplit(now).isPresent()) {
+            context.getSelf().tell(SplitIfDue.INSTANCE);
         }
         scheduleWakeUp();
     }

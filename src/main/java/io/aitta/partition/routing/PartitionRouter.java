@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.WrongPartition;
 import io.aitta.node.health.Fault;
 import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.LocalReplicas;
@@ -197,6 +198,9 @@ public final class PartitionRouter implements PartitionAccess {
                     return CompletableFuture.completedFuture(new GetReply.Found(
                             reading.get().outcomes(), reading.get().index()));
                 }
+            } catch (WrongPartition wrong) {
+                return CompletableFuture.completedFuture(
+                        new Rejection(ErrorReason.WRONG_PARTITION, wrong.getMessage()));
             } catch (StoreException failure) {
                 log.warn("A read of {} failed", partition, failure);
                 return CompletableFuture.completedFuture(local.unreadable(failure));

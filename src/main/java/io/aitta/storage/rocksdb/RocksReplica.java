@@ -9,8 +9,10 @@ import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowReader;
 import io.aitta.kv.SlotRanges;
+import io.aitta.kv.WrongPartition;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
+import io.aitta.proto.record.v1.EntryId;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.StoredValue;
@@ -118,11 +120,15 @@ final class RocksReplica implements ReplicaStore {
         long stamp = rows.writeLock();
         try (var batch = new WriteBatch()) {
             requireThere();
-            var next = ApplyStates.advance(nextApplyState(index, term), effects).build();
+            var next = ApplyStates.advance(nextApplyState(index, term), effects)
+                    .addSplits(EntryId.newBuilder().setIndex(index).setTerm(term))
+                    .build();
             add(written, batch);
             boolean isCreated = store.addIfAbsent(child, () -> {
                 var born = next.toBuilder()
                         .setSlots(SlotRanges.encode(departing))
+                        .setForkIndex(index)
+                        .clearSplits()
                         .clearLeaving()
                         .build();
                 add(copyOfSessions(written.over(rows()), departing.firstBucket()), batch);
@@ -218,7 +224,9 @@ final class RocksReplica implements ReplicaStore {
             }
             int dataId = applyState.getDataId();
             var rowKeys = new ArrayList<byte[]>(gets.size());
-            gets.forEach(get -> rowKeys.add(RowKeys.row(dataId, RowLayout.value(get.getKey()))));
+            var owned = SlotRanges.of(applyState);
+            gets.forEach(get ->
+                    rowKeys.add(RowKeys.row(dataId, WrongPartition.check(RowLayout.value(get.getKey()), owned))));
             var outcomes = new ArrayList<GetOutcome>(gets.size());
             var rows = new ArrayList<>(engine.get(rowKeys));
             for (int i = 0; i < rows.size(); i++) {
@@ -241,7 +249,7 @@ final class RocksReplica implements ReplicaStore {
         try (var options = new ReadOptions().setSnapshot(snapshot)) {
             var reader = new RocksRows(engine, options, dataId);
             return gets.stream()
-                    .map(get -> Queries.serve(get, reader, nowMillis))
+                    .map(get -> Queries.serve(get, reader, SlotRanges.of(applyState), nowMillis))
                     .toList();
         } finally {
             engine.db().releaseSnapshot(snapshot);

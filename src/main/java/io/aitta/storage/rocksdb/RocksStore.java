@@ -167,6 +167,11 @@ public final class RocksStore implements Store {
     }
 
     @Override
+    public synchronized Optional<ReplicaStore> find(PartitionId partition) {
+        return Optional.ofNullable(replicas.get(partition));
+    }
+
+    @Override
     public Set<PartitionId> partitions() {
         return Set.copyOf(replicas.keySet());
     }

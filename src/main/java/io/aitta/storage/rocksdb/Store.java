@@ -2,6 +2,7 @@ package io.aitta.storage.rocksdb;
 
 import io.aitta.common.PartitionId;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -17,6 +18,9 @@ public interface Store extends AutoCloseable {
      * none.
      */
     ReplicaStore replica(PartitionId partition);
+
+    /** Like {@link #replica}, but creates nothing. Whoever has seen a parent after its split finds the child. */
+    Optional<ReplicaStore> find(PartitionId partition);
 
     /** The partitions that have data now. */
     Set<PartitionId> partitions();

@@ -776,6 +776,11 @@ class ReplicaTest {
     /** A store that holds one replica. */
     private record OneReplica(ReplicaStore replica) implements Store {
         @Override
+        public Optional<ReplicaStore> find(PartitionId partition) {
+            return Optional.of(replica);
+        }
+
+        @Override
         public double backlog() {
             return 0;
         }

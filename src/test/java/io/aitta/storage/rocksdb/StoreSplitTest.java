@@ -15,6 +15,12 @@ import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.SlotRanges;
+import io.aitta.kv.WrongPartition;
+import io.aitta.proto.record.v1.EntryId;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.nio.file.Path;
 import java.util.List;
@@ -63,7 +69,10 @@ class StoreSplitTest {
 
         var child = store.replica(CHILD);
         assertThat(SlotRanges.of(child.applyState())).isEqualTo(UPPER);
+        assertThat(child.applyState().getForkIndex()).isEqualTo(2);
         assertThat(child.applyState().toBuilder()
+                        .clearForkIndex()
+                        .addSplits(EntryId.newBuilder().setIndex(2).setTerm(1))
                         .setSlots(SlotRanges.encode(LOWER))
                         .build())
                 .isEqualTo(store.replica(PARENT).applyState());
@@ -72,6 +81,41 @@ class StoreSplitTest {
         assertThat(child.nextExpiryMillis()).hasValue(101);
         apply(child, set("foo", "retried", stamp("client", 1)));
         assertThat(Writes.read(child, "foo")).isEqualTo("2");
+    }
+
+    @Test
+    void theParentNeitherReadsNorWritesTheRowsOfItsChild() throws Exception {
+        Entries.split(parent, 1, UPPER);
+        var both = Operation.newBuilder();
+        for (String key : List.of("bar", "foo")) {
+            both.getTransactionBuilder()
+                    .addThenOperationsBuilder()
+                    .getDeleteBuilder()
+                    .setKey(utf8(key));
+        }
+        var withOldSlots = Operation.parseFrom(Operations.deleteRange(KeySpan.ALL, null)).toBuilder()
+                .setSlots(SlotRanges.encode(SlotRange.ALL));
+
+        var outcomes = Entries.apply(
+                parent,
+                1,
+                List.of(
+                        set("foo", "blind"),
+                        both.build().toByteArray(),
+                        withOldSlots.build().toByteArray()));
+
+        for (byte[] outcome : outcomes) {
+            assertThat(Outcome.parseFrom(outcome).getRejected().getReason()).isEqualTo(ErrorReason.WRONG_PARTITION);
+        }
+        assertThatThrownBy(() -> Writes.read(parent, "foo")).isInstanceOf(WrongPartition.class);
+        var fields = GetOperation.newBuilder();
+        fields.getRedisBuilder()
+                .addCommandsBuilder()
+                .addArguments(utf8("hgetall"))
+                .addArguments(utf8("foo"));
+        assertThatThrownBy(() -> parent.get(List.of(fields.build()), 1)).isInstanceOf(WrongPartition.class);
+        assertThat(Writes.read(parent, "bar")).isEqualTo("1");
+        assertThat(Writes.read(store.replica(CHILD), "foo")).isEqualTo("2");
     }
 
     @Test

@@ -1,0 +1,29 @@
+package io.aitta.kv;
+
+import io.aitta.common.SlotRange;
+
+/**
+ * Aborts a request for slots that the partition does not own, so that the gateway can redirect it as a whole. Unlike
+ * {@link Rejected}, neither a transaction nor a script catches it.
+ */
+public final class WrongPartition extends RuntimeException {
+    private static final long serialVersionUID = 1L;
+
+    private WrongPartition(SlotRange owned) {
+        super(describe(owned), null, false, false);
+    }
+
+    /** Returns the key of a row, or throws if the row is in other slots. */
+    public static byte[] check(byte[] rowKey, SlotRange owned) {
+        int bucket = RowLayout.bucketOf(rowKey);
+        if (bucket < owned.firstBucket() || bucket > owned.lastBucket()) {
+            throw new WrongPartition(owned);
+        }
+        return rowKey;
+    }
+
+    static String describe(SlotRange owned) {
+        return "the table is being split, and the partition now owns the slots " + owned.first() + " to "
+                + owned.last();
+    }
+}

@@ -158,6 +158,10 @@ final class Follower {
         return found;
     }
 
+    synchronized long repeated() {
+        return repeated;
+    }
+
     void close() {
         feed.close();
     }

@@ -277,6 +277,18 @@ final class Load implements AutoCloseable {
         }
     }
 
+    /** The duration of the slowest successful operation since the last call. */
+    Duration takeSlowest() {
+        return Duration.ofNanos(workers.stream()
+                .mapToLong(worker -> worker.slowestNanos.getAndSet(0))
+                .max()
+                .orElseThrow());
+    }
+
+    long repeatedChanges() {
+        return follower.repeated();
+    }
+
     String summary() {
         long operations =
                 workers.stream().mapToLong(worker -> worker.done.get()).sum();

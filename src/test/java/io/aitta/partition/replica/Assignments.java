@@ -1,9 +1,12 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.KeyHash;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.raft.Membership;
+import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +30,32 @@ public final class Assignments implements Placements {
     volatile boolean known = true;
 
     private volatile Topology topology = Topology.EMPTY;
+
+    private volatile List<PartitionInfo> table = List.of();
+
+    /** Places the partitions of the one table that splits. */
+    void show(List<PartitionInfo> partitions) {
+        table = partitions;
+        for (var partition : partitions) {
+            initialVoters.put(partition.id(), partition.initialVoters());
+            holders.put(partition.id(), partition.voters());
+            partition.primary().ifPresent(primary -> primaries.put(partition.id(), primary.node()));
+        }
+    }
+
+    PartitionId ownerOf(String key) {
+        int slot = KeyHash.slotOf(key.getBytes(StandardCharsets.UTF_8));
+        return table.stream()
+                .filter(partition -> partition.slots().contains(slot))
+                .findFirst()
+                .orElseThrow()
+                .id();
+    }
+
+    @Override
+    public List<PartitionInfo> siblingsOf(PartitionId partition) {
+        return table;
+    }
 
     /** The topology that node agents see. Everything else depends only on the fields above. */
     public Topology topology() {

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.Status;
 import java.util.List;
 
@@ -44,6 +45,19 @@ final class FaultyProposer extends Proposer {
             reportFailedConditions(proposal);
         }
         return proposal;
+    }
+
+    @Override
+    byte[] split(Split split, Status status) {
+        byte[] entry = super.split(split, status);
+        if (planted == ShellBug.PARENT_KEEPS_SLOTS
+                && local.appliedIndex() == status.lastIndex().value()) {
+            // Creates the next evaluator before the store has applied the split.
+            super.evaluate(List.of(), status);
+        }
+        return planted == ShellBug.SPLIT_RESETS_REVISION
+                ? EffectsCodec.encode(EffectsCodec.decode(entry).toBuilder().clearRevision())
+                : entry;
     }
 
     private void reportFailedConditions(Proposal proposal) {

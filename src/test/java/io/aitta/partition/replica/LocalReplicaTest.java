@@ -31,9 +31,27 @@ class LocalReplicaTest {
     }
 
     @Test
+    void noStrongReadIsServedWhileASplitIsUncommitted() {
+        var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), new LocalReplicas(clock));
+        replica.publish(Statuses.primary(N1, 1, Long.MAX_VALUE));
+        replica.isSplitting = true;
+        assertThat(replica.read(FakeStore.gets("a"), ReadLevel.STRONG)).isEmpty();
+    }
+
+    /** It may be a child that has missed its split, and would report all keys as missing. */
+    @Test
+    void aMemberWithoutDataServesNoEventualRead() {
+        var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), new LocalReplicas(clock));
+        replica.publish(Statuses.secondaryOf(Statuses.N2, 1));
+        assertThat(replica.read(FakeStore.gets("a"), ReadLevel.EVENTUAL)).isEmpty();
+    }
+
+    @Test
     void aCorruptNodeLeavesReadsToItsPeersUnlessNoneTakesOver() {
         var node = new LocalReplicas(clock);
-        var replica = new LocalReplica(N1, PARTITION, null, new FakeStore(), node);
+        var store = new FakeStore();
+        store.reach(1);
+        var replica = new LocalReplica(N1, PARTITION, null, store, node);
         replica.publish(Statuses.primary(N1, 1, Long.MAX_VALUE));
         node.corruption().report("the store", "as the test wants it");
         assertThat(replica.read(FakeStore.gets("a"), ReadLevel.STRONG))

@@ -496,6 +496,7 @@ class ReplicaTest {
 
     @Test
     void howeverManyReadsWaitTheLeaseIsAskedForOnce() {
+        store.reach(1);
         becomes(lapsed());
         long before = System.nanoTime();
         read(ReadLevel.STRONG);

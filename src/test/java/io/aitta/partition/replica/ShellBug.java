@@ -22,12 +22,27 @@ enum ShellBug {
     KEEPS_PENDING_EFFECTS(Kind.TRANSFER),
 
     /** A new primary evaluates before it has applied its log. */
-    EVALUATES_TOO_EARLY(Kind.KILL);
+    EVALUATES_TOO_EARLY(Kind.KILL),
+    /** A parent keeps evaluating with the slots that it had before a split. */
+    PARENT_KEEPS_SLOTS(null),
+    /** Versions start again after a split. */
+    SPLIT_RESETS_REVISION(null),
+    /** A child starts although its parent on the same node has not split yet. */
+    CHILD_STARTS_BEFORE_SPLIT(null),
+    /** A child writes its binlog while its split is not durable in the store. */
+    CHILD_VOTES_BEFORE_FLUSH(Kind.POWER_CUT),
+    /** A child does not know the writes that sessions have made in its parent. */
+    CHILD_FORGETS_SESSIONS(null);
 
     /** The kind of trouble that reveals the fault; null if any kind does. */
     final Kind shownBy;
 
     ShellBug(Kind shownBy) {
         this.shownBy = shownBy;
+    }
+
+    /** The other bugs are found sooner in a single partition. */
+    boolean hasSplits() {
+        return this == NONE || compareTo(PARENT_KEEPS_SLOTS) >= 0;
     }
 }

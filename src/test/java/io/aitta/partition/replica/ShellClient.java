@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.history.Operation;
 import io.aitta.history.Response;
@@ -13,14 +14,18 @@ import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * A client that sends its calls to one node, one after the other. Some calls have many operations, and some values have
@@ -46,6 +51,13 @@ final class ShellClient {
     private boolean isStopped;
     private int successes;
 
+    /** An acknowledged write with a session, which the client keeps retrying; null if there is none. */
+    private Stamped retried;
+
+    private long sequence;
+
+    private record Stamped(String key, byte[] operation, byte[] outcome) {}
+
     ShellClient(String name, ShellNode node, ShellWorld world) {
         this.name = name;
         this.node = node;
@@ -62,7 +74,12 @@ final class ShellClient {
                 return;
             }
             asked = node.process().get();
-            if (world.random.nextBoolean()) {
+            if (retried != null && world.random.nextInt(10) == 0) {
+                retry(retried);
+            }
+            if (world.random.nextInt(100) == 0) {
+                writeWithSession();
+            } else if (world.random.nextBoolean()) {
                 read();
             } else {
                 write();
@@ -111,7 +128,7 @@ final class ShellClient {
         int call = begin(new Operation.Get(key));
         asked.router
                 .read(
-                        ShellWorld.PARTITION,
+                        node.placements.ownerOf(key),
                         List.of(key.getBytes(StandardCharsets.UTF_8)),
                         ReadLevel.STRONG,
                         asked.deadline(DEADLINE))
@@ -132,10 +149,12 @@ final class ShellClient {
 
     private void write() {
         int count = world.random.nextInt(4) == 0 ? 1 + world.random.nextInt(12) : 1;
+        var partition = node.placements.ownerOf(key());
+        var keys = new ArrayList<String>();
         var calls = new ArrayList<Integer>();
         var operations = new ArrayList<byte[]>();
         for (int i = 0; i < count; i++) {
-            var key = ByteString.copyFromUtf8(key());
+            var key = ByteString.copyFromUtf8(keyIn(partition));
             if (world.random.nextInt(3) == 0) {
                 key = key.concat(ByteString.copyFromUtf8("-number"));
                 calls.add(begin(new Operation.Increment(key.toStringUtf8(), 1)));
@@ -149,18 +168,66 @@ final class ShellClient {
                 calls.add(begin(Operation.set(key.toStringUtf8(), value)));
                 operations.add(Operations.set(key, bytesOf(value, size()), null));
             }
+            keys.add(key.toStringUtf8());
         }
         asked.router.writeAll(
-                ShellWorld.PARTITION,
+                partition,
                 operations,
                 Acknowledgement.QUORUM,
                 asked.deadline(DEADLINE),
-                (position, response) -> responded(calls.get(position), response));
+                (position, response) -> responded(calls.get(position), partition, keys.get(position), response));
     }
 
-    private void responded(int call, WriteReply response) {
+    private void writeWithSession() {
+        String key = key() + "-number";
+        var partition = node.placements.ownerOf(key);
+        var stamp = SessionStamp.newBuilder()
+                .setClientId(ByteString.copyFromUtf8(name))
+                .setSequence(++sequence)
+                .setAcknowledgedBelow(sequence);
+        byte[] operation = TestOperations.increment(ByteString.copyFromUtf8(key), 1, 0, stamp.build());
+        int call = begin(new Operation.Increment(key, 1));
+        retried = null;
+        send(partition, operation, response -> {
+            if (response instanceof WriteReply.Done done && !outcomeOf(done).hasRejected()) {
+                retried = new Stamped(key, operation, done.outcome());
+            }
+            responded(call, partition, key, response);
+        });
+    }
+
+    /** Whichever partition owns the key by now must respond with the first outcome. */
+    private void retry(Stamped write) {
+        send(node.placements.ownerOf(write.key()), write.operation(), response -> {
+            if (write == retried
+                    && response instanceof WriteReply.Done done
+                    && !Arrays.equals(done.outcome(), write.outcome())) {
+                world.failed("a retry of " + name + " got another outcome: " + outcomeOf(done));
+            }
+        });
+    }
+
+    private void send(PartitionId partition, byte[] operation, Consumer<WriteReply> then) {
+        asked.router.writeAll(
+                partition,
+                List.of(operation),
+                Acknowledgement.QUORUM,
+                asked.deadline(DEADLINE),
+                (position, response) -> then.accept(response));
+    }
+
+    private void responded(int call, PartitionId partition, String key, WriteReply response) {
         if (response instanceof WriteReply.Done done) {
-            ok(call, toResponse(done));
+            var outcome = outcomeOf(done);
+            if (outcome.getRejected().getReason() == ErrorReason.WRONG_PARTITION) {
+                rejected(
+                        call,
+                        new Rejection(
+                                ErrorReason.WRONG_PARTITION,
+                                outcome.getRejected().getMessage()));
+            } else {
+                ok(call, toResponse(partition, key, outcome));
+            }
         } else if (response instanceof Rejection rejected) {
             rejected(call, rejected);
         } else {
@@ -172,23 +239,28 @@ final class ShellClient {
         }
     }
 
-    private Response toResponse(WriteReply.Done done) {
+    private Response toResponse(PartitionId partition, String key, Outcome outcome) {
+        var set = outcome.getSet();
+        if (outcome.hasSet() && !set.getApplied()) {
+            return set.hasPrevious()
+                    ? Response.value(nameOf(set.getPrevious().getValue().toByteArray()))
+                    : Response.absent();
+        }
+        world.acknowledged(
+                partition,
+                key,
+                outcome.hasSet() ? set.getVersion() : outcome.getIncrement().getVersion());
+        return switch (outcome.getKindCase()) {
+            case SET -> Response.NOTHING;
+            case INCREMENT ->
+                Response.value(Long.toString(outcome.getIncrement().getValue()));
+            default -> throw new AssertionError(outcome);
+        };
+    }
+
+    private static Outcome outcomeOf(WriteReply.Done done) {
         try {
-            var outcome = Outcome.parseFrom(done.outcome());
-            var set = outcome.getSet();
-            if (outcome.hasSet() && !set.getApplied()) {
-                return set.hasPrevious()
-                        ? Response.value(nameOf(set.getPrevious().getValue().toByteArray()))
-                        : Response.absent();
-            }
-            world.acknowledged(
-                    outcome.hasSet() ? set.getVersion() : outcome.getIncrement().getVersion());
-            return switch (outcome.getKindCase()) {
-                case SET -> Response.NOTHING;
-                case INCREMENT ->
-                    Response.value(Long.toString(outcome.getIncrement().getValue()));
-                default -> throw new AssertionError(outcome);
-            };
+            return Outcome.parseFrom(done.outcome());
         } catch (InvalidProtocolBufferException e) {
             throw new AssertionError(e);
         }
@@ -211,7 +283,14 @@ final class ShellClient {
     // ---- calls ------------------------------------------------------------------------------------------------------
 
     private String key() {
-        return "k" + world.random.nextInt(5);
+        return "{k" + world.random.nextInt(world.planted.hasSplits() ? 12 : 5) + "}";
+    }
+
+    private String keyIn(PartitionId partition) {
+        return Stream.generate(this::key)
+                .filter(key -> node.placements.ownerOf(key).equals(partition))
+                .findFirst()
+                .orElseThrow();
     }
 
     private int begin(Operation operation) {

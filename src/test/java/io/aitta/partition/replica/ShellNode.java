@@ -12,6 +12,8 @@ import io.aitta.common.SizeLimits;
 import io.aitta.node.health.ClusterHealth.NodeState;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.node.metrics.ReplicaMetrics;
+import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.Primary;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.NodeClock;
@@ -31,6 +33,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -43,7 +46,7 @@ import org.apache.pekko.actor.typed.Terminated;
 import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** A machine with a replica, and the processes that run there one after the other. */
+/** A machine with replicas, and the processes that run there one after the other. */
 final class ShellNode {
     private static final Config CONFIG = ConfigFactory.load();
     /** One for all processes, because Pekko's own would take longer to start than a world takes to run. */
@@ -63,6 +66,7 @@ final class ShellNode {
     private static final Duration STALL = Duration.ofMillis(400);
 
     final NodeId id;
+    final Assignments placements = new Assignments();
     private final ShellWorld world;
     private final SimulatedDisk disk;
     private final long bootedNanos;
@@ -91,10 +95,27 @@ final class ShellNode {
         return process != null && !process.virtual.isPaused();
     }
 
+    void learn(List<PartitionInfo> table) {
+        placements.show(table);
+        process().ifPresent(running -> running.host.tell(ReplicaHost.Review.INSTANCE));
+    }
+
     void start() {
         starts++;
         process = new Process();
+        checkChildrenAreDurable();
         process.begin();
+    }
+
+    /** Otherwise a snapshot of the parent could leave a child with acknowledged entries, but without its rows. */
+    private void checkChildrenAreDurable() {
+        for (var partition : world.topology.partitions()) {
+            if (partition.message().hasParent()
+                    && disk.binlogs().persistenceIds().contains(ReplicaLog.persistenceId(id, partition.id()))
+                    && process.store.find(partition.id()).isEmpty()) {
+                world.failed(id + " has a binlog of " + partition.id() + ", but its store has lost the split");
+            }
+        }
     }
 
     /** Kills the process as a loss of power does: data that the store had not flushed to disk is lost. */
@@ -132,7 +153,11 @@ final class ShellNode {
 
         private final Map<ActorRef<?>, Home> homes = new IdentityHashMap<>();
 
-        private ActorRef<Replica.Command> front;
+        /** Takes the place of Cluster Sharding. */
+        private final Map<PartitionId, ActorRef<Replica.Command>> entities = new HashMap<>();
+
+        private ReplicaContext replicaContext;
+        private ActorRef<ReplicaHost.Command> host;
         /** Takes the place of the thread that reads from a connection. */
         private ActorRef<MessageBatch> inbox;
         /** When the machine was suspended; below 0 while it is not. */
@@ -148,7 +173,7 @@ final class ShellNode {
             system = virtual.start(id + "-" + starts, disk.config().withFallback(CONFIG));
             calls = new NodeRpcClient(id, directory, directory, Adapter.toTyped(system));
             replicas.onLost(calls::lost);
-            router = new PartitionRouter(id, replicas, world.placements, this::refTo, null, calls);
+            router = new PartitionRouter(id, replicas, placements, this::refTo, null, calls);
         }
 
         private void begin() {
@@ -162,7 +187,7 @@ final class ShellNode {
                     }),
                     "inbox");
             resident(SnapshotServer.create(replicas, snapshotLimits), SnapshotServer.NAME);
-            var replicaContext = new ReplicaContext(
+            replicaContext = new ReplicaContext(
                     id,
                     new RaftConfig(
                             300 * MILLI,
@@ -180,28 +205,33 @@ final class ShellNode {
                     new ReplicaContext.ReplicaLimits(
                             24, 2 << 20, 12, 8, 512 << 10, 1 << 20, 1 << 20, Duration.ofDays(30)),
                     snapshotLimits,
-                    store,
+                    FaultyStore.of(store, world.planted),
                     disk.binlogs(),
                     replicas,
                     null,
                     directory,
                     calls,
-                    world.placements,
+                    placements,
                     this::refTo,
                     transport,
-                    (partition, term) -> {},
+                    (partition, term) -> world.topology.elected(partition, new Primary(term, id)),
                     world.random::nextLong,
                     ReplicaMetrics.none());
+            host = spawn(ReplicaHost.create(replicaContext, () -> {}), "host");
+            Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS, 4 << 20);
+            replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
+        }
+
+        private ActorRef<Replica.Command> startEntity(PartitionId of) {
             Replica.LogFactory logs = (partition, context, local, inFlight) -> ReplicaLog.create(
                     partition,
                     context,
                     local,
                     inFlight,
                     new FaultyProposer(local, context.limits().batchBytes(), world.planted));
-            front = spawn(Replica.create(ShellWorld.PARTITION, replicaContext, ref -> {}, logs), "replica");
-            Checkpointer.start(Adapter.toTyped(system), store, replicas, CHECKPOINTS, 4 << 20);
-            replicas.stalls().start(id, Adapter.toTyped(system), disk::busyNanos, STALL);
-            spawn(watch(front), "watch");
+            var front = spawn(AbsentReplica.create(of, replicaContext, ref -> {}, logs), "replica-" + of.partition());
+            spawn(watch(front), "watch-" + of.partition());
+            return front;
         }
 
         /** Ends the simulation if the front of the replica fails, because only the next request would restart it. */
@@ -257,16 +287,15 @@ final class ShellNode {
             return 1_700_000_000_000L + TimeUnit.NANOSECONDS.toMillis(world.time.nanos() - wallIsWrongByNanos);
         }
 
-        boolean isPrimary() {
-            return status().filter(Status::serving).isPresent();
-        }
-
-        Optional<Status> status() {
-            return Optional.ofNullable(replicas.get(ShellWorld.PARTITION)).flatMap(LocalReplica::status);
+        boolean isPrimary(PartitionId partition) {
+            return Optional.ofNullable(replicas.get(partition))
+                    .flatMap(LocalReplica::status)
+                    .filter(Status::serving)
+                    .isPresent();
         }
 
         void transfer() {
-            Optional.ofNullable(replicas.get(ShellWorld.PARTITION))
+            Optional.ofNullable(replicas.get(world.topology.anyPartition()))
                     .ifPresent(replica -> replica.decide(new Input.TransferPrimary(Optional.empty())));
         }
 
@@ -278,7 +307,9 @@ final class ShellNode {
         }
 
         private ReplicaRefs.Ref refTo(PartitionId partition, NodeId node) {
-            return message -> world.send(this, node, there -> there.front.tell(there.receive(message, this)));
+            return message -> world.send(this, node, there -> there.entities
+                    .computeIfAbsent(partition, there::startEntity)
+                    .tell(there.receive(message, this)));
         }
 
         private Home homeOf(ActorRef<?> ref) {

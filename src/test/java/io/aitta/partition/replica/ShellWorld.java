@@ -4,6 +4,8 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.history.History;
 import io.aitta.history.Linearizability;
+import io.aitta.kv.SlotRanges;
+import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.sim.VirtualTime;
 import io.aitta.storage.rocksdb.ContentDigest;
 import java.nio.file.Path;
@@ -21,12 +23,11 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Simulates a partition with everything between its clients, the disks and the network, in virtual time and on one
+ * Simulates a growing table with everything between its clients, the disks and the network, in virtual time and on one
  * thread. Nodes are killed, paused and cut off, and their disks hang and fail, as a seed decides. The same seed gives
  * the same run. Then comes a quiet phase: nothing fails any more, and everything must work again.
  */
 final class ShellWorld implements AutoCloseable {
-    static final PartitionId PARTITION = new PartitionId("p", 3, 0);
 
     private static final long MILLI = 1_000_000;
     private static final long TROUBLE = TimeUnit.SECONDS.toNanos(8);
@@ -42,7 +43,7 @@ final class ShellWorld implements AutoCloseable {
     final Path directory;
     final Random random;
     final VirtualTime time = new VirtualTime();
-    final Assignments placements = new Assignments();
+    final ShellTopology topology;
     final History history = new History(time::nanos);
     private final Map<NodeId, ShellNode> nodes = new TreeMap<>();
     private final List<ShellClient> clients = new ArrayList<>();
@@ -50,7 +51,7 @@ final class ShellWorld implements AutoCloseable {
     private final Map<Link, Long> lastArrival = new HashMap<>();
     private final Map<Link, Long> silentSince = new HashMap<>();
     private final Consumer<String> trace;
-    private final Set<Long> versions = new HashSet<>();
+    private final Set<String> versions = new HashSet<>();
     private AssertionError failure;
     private boolean isQuiet;
     private long tasks;
@@ -64,7 +65,7 @@ final class ShellWorld implements AutoCloseable {
             var id = new NodeId("n" + i);
             nodes.put(id, new ShellNode(id, this));
         }
-        placements.found(PARTITION, nodes.keySet().toArray(NodeId[]::new));
+        topology = new ShellTopology(this, nodes.values());
     }
 
     /** @throws AssertionError telling what went wrong */
@@ -79,6 +80,9 @@ final class ShellWorld implements AutoCloseable {
             }
         }
         new ShellTrouble(this, List.copyOf(nodes.values())).begin();
+        if (planted.hasSplits()) {
+            topology.splitWithin(TROUBLE);
+        }
         until(TROUBLE);
         stopFaults();
         until(TROUBLE + RECOVERY);
@@ -88,7 +92,7 @@ final class ShellWorld implements AutoCloseable {
         clients.forEach(ShellClient::stop);
         until(TROUBLE + RECOVERY + 2 * QUIET_PHASE);
         clients.forEach(ShellClient::checkAllResponded);
-        checkReplicasAreEqual();
+        topology.partitions().forEach(this::checkReplicasAreEqual);
         var verdict = Linearizability.check(history);
         trace("the history is %s", verdict.getClass().getSimpleName());
         if (verdict instanceof Linearizability.Result.NotLinearizable wrong) {
@@ -223,22 +227,26 @@ final class ShellWorld implements AutoCloseable {
 
     // ---- what must be true ------------------------------------------------------------------------------------------
 
-    /** Checks that no two acknowledged writes have the same version. */
-    void acknowledged(long version) {
-        if (!versions.add(version)) {
+    /** Checks that no two acknowledged writes of a partition, or of a key, have the same version. */
+    void acknowledged(PartitionId partition, String key, long version) {
+        if (!versions.add(partition + " " + version) || !versions.add(key + " " + version)) {
             failed("two writes got the version " + version);
         }
     }
 
-    private void checkReplicasAreEqual() {
-        var contents = nodes.values().stream().collect(Collectors.toMap(node -> node.id, this::contentOf));
+    private void checkReplicasAreEqual(PartitionInfo partition) {
+        var contents =
+                nodes.values().stream().collect(Collectors.toMap(node -> node.id, node -> contentOf(node, partition)));
         if (Set.copyOf(contents.values()).size() > 1) {
-            throw new AssertionError("the replicas differ: " + contents);
+            throw new AssertionError("the replicas of " + partition.id() + " differ: " + contents);
         }
     }
 
-    private String contentOf(ShellNode node) {
-        var replica = node.process().orElseThrow().store.replica(PARTITION);
+    private String contentOf(ShellNode node, PartitionInfo partition) {
+        var replica = node.process().orElseThrow().store.replica(partition.id());
+        if (!SlotRanges.of(replica.applyState()).equals(partition.slots())) {
+            throw new AssertionError(partition.id() + " on " + node.id + " has " + replica.applyState());
+        }
         var digest = new ContentDigest();
         try (var snapshot = replica.view()) {
             boolean more = true;
@@ -251,9 +259,11 @@ final class ShellWorld implements AutoCloseable {
     }
 
     Optional<ShellNode> primary() {
+        var partition = topology.anyPartition();
         return nodes.values().stream()
-                .filter(node ->
-                        node.process().filter(ShellNode.Process::isPrimary).isPresent())
+                .filter(node -> node.process()
+                        .filter(process -> process.isPrimary(partition))
+                        .isPresent())
                 .findFirst();
     }
 

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -211,6 +212,11 @@ public final class SimulatedDisk {
     /** Returns access to the binlogs on this disk without their actors. */
     public Binlogs binlogs() {
         return new Binlogs(null) {
+            @Override
+            public Set<String> persistenceIds() {
+                return Set.copyOf(highest.keySet());
+            }
+
             @Override
             public Plugins pluginsOf(String persistenceId) {
                 return new Plugins("aitta.simulated-journal", "aitta.simulated-checkpoints");

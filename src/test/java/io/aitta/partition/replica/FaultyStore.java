@@ -1,0 +1,53 @@
+package io.aitta.partition.replica;
+
+import com.google.common.reflect.Reflection;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.RowLayout;
+import io.aitta.kv.RowReader;
+import io.aitta.storage.rocksdb.ReplicaStore;
+import io.aitta.storage.rocksdb.Store;
+import java.lang.reflect.InvocationTargetException;
+import java.util.Optional;
+import java.util.function.Function;
+
+/** The store as replicas see it if a planted bug breaks one rule of splits. */
+final class FaultyStore {
+    private FaultyStore() {}
+
+    static Store of(Store real, ShellBug planted) {
+        return switch (planted) {
+            case CHILD_VOTES_BEFORE_FLUSH -> replace(Store.class, real, "flush", arguments -> null);
+            case CHILD_STARTS_BEFORE_SPLIT ->
+                replace(Store.class, real, "find", arguments -> Optional.of(real.replica((PartitionId) arguments[0])));
+            case CHILD_FORGETS_SESSIONS ->
+                replace(Store.class, real, "replica", arguments -> withoutSessions(real, (PartitionId) arguments[0]));
+            default -> real;
+        };
+    }
+
+    private static ReplicaStore withoutSessions(Store store, PartitionId id) {
+        var real = store.replica(id);
+        return id.partition() == 0
+                ? real
+                : replace(ReplicaStore.class, real, "rows", none -> hideSessions(real.rows()));
+    }
+
+    private static RowReader hideSessions(RowReader rows) {
+        return Reflection.newProxy(
+                RowReader.class,
+                (proxy, method, arguments) ->
+                        method.getName().equals("visit") && RowLayout.typeOf((byte[]) arguments[0]) == RowLayout.SESSION
+                                ? false
+                                : method.invoke(rows, arguments));
+    }
+
+    private static <T> T replace(Class<T> type, T real, String name, Function<Object[], Object> replacement) {
+        return Reflection.newProxy(type, (proxy, method, arguments) -> {
+            try {
+                return method.getName().equals(name) ? replacement.apply(arguments) : method.invoke(real, arguments);
+            } catch (InvocationTargetException failure) {
+                throw failure.getCause();
+            }
+        });
+    }
+}

@@ -56,7 +56,7 @@ export class KeyBrowser {
     notice('keys', '', null);
     attribute(this.more, 'disabled', true);
     try {
-      const response = await ask('scan', { ...this.query, after: this.next });
+      const response = await ask('scan', { ...this.query, ordered: true, after: this.next });
       if (turn !== this.asked) {
         return; // Something else was asked meanwhile.
       }

@@ -306,7 +306,8 @@ public final class AittaTable {
 
     /**
      * Reads the keys of a range. Each partition is read from a snapshot, and the next partition from a later one. Keys
-     * that exist during the whole scan appear exactly once. Close the scan after use.
+     * that exist during the whole scan appear exactly once, in no particular order unless it is
+     * {@linkplain ScanOptions#ordered ordered}. Close the scan after use.
      */
     public Scan scan(KeyRange range, ScanOptions options) {
         return new Scan(this, range, options);

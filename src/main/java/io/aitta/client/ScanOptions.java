@@ -4,7 +4,7 @@ import io.aitta.proto.v1.ScanRequest;
 
 /** The options of a scan. Immutable: each method returns new options. */
 public final class ScanOptions {
-    /** Reads all keys and values with the maximum page size, from one snapshot per partition. */
+    /** Reads all keys and values in no particular order, with the maximum page size, from one snapshot per partition. */
     public static final ScanOptions DEFAULT =
             new ScanOptions(ScanRequest.newBuilder(), Long.MAX_VALUE, Integer.MAX_VALUE);
 
@@ -23,6 +23,14 @@ public final class ScanOptions {
     /** Reads keys and versions only. */
     public ScanOptions keysOnly() {
         return new ScanOptions(request.toBuilder().setKeysOnly(true), limit, pageSize);
+    }
+
+    /**
+     * Returns the keys in the order of their bytes, across the whole table. This is slower. If the range has keys of
+     * several partitions, each page is read from new snapshots.
+     */
+    public ScanOptions ordered() {
+        return new ScanOptions(request.toBuilder().setOrdered(true), limit, pageSize);
     }
 
     /**

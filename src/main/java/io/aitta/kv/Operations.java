@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.UnsafeByteOperations;
 import com.google.protobuf.WireFormat;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
@@ -54,10 +55,19 @@ public final class Operations {
         return encode(Operation.newBuilder().setDelete(delete), session);
     }
 
-    /** Removes all keys of a span. */
+    /** Removes all keys of a span, whichever slots the partition owns. */
     public static byte[] deleteRange(KeySpan span, SessionStamp session) {
+        return encode(deletionOf(span), session);
+    }
+
+    /** Removes all keys of a span, if the partition owns exactly these slots. */
+    public static byte[] deleteRange(KeySpan span, SlotRange slots, SessionStamp session) {
+        return encode(deletionOf(span).setSlots(SlotRanges.encode(slots)), session);
+    }
+
+    private static Operation.Builder deletionOf(KeySpan span) {
         var deleteRange = DeleteRangeOperation.newBuilder().setFrom(span.from()).setTo(span.to());
-        return encode(Operation.newBuilder().setDeleteRange(deleteRange), session);
+        return Operation.newBuilder().setDeleteRange(deleteRange);
     }
 
     /**

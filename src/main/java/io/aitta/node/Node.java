@@ -18,6 +18,7 @@ import io.aitta.api.http.HttpService;
 import io.aitta.api.http.LogLevels;
 import io.aitta.api.http.LoopbackGuard;
 import io.aitta.api.http.TokenGuard;
+import io.aitta.api.redis.Cursors;
 import io.aitta.api.redis.RedisServer;
 import io.aitta.api.scan.KeyBrowser;
 import io.aitta.common.HostPort;
@@ -396,11 +397,14 @@ final class Node implements AutoCloseable {
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
                         health::isReady,
                         metrics)));
+        var cursors = new Cursors(self, parts.calls());
+        spawn(cursors.lookups(), Cursors.ACTOR);
         var forRedis = new RedisServer.NodeServices(
                 self,
                 router,
                 changes,
                 broadcaster,
+                cursors,
                 admin,
                 routing,
                 admission,

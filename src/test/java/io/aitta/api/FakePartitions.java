@@ -3,8 +3,8 @@ package io.aitta.api;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.MemoryState;
+import io.aitta.kv.Selection;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Query;
@@ -127,8 +127,9 @@ public final class FakePartitions implements PartitionAccess {
     }
 
     @Override
-    public CompletionStage<CountReply> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos) {
-        return scans.count(partition, span);
+    public CompletionStage<CountReply> count(
+            PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos) {
+        return scans.count(partition, selection);
     }
 
     /** Adds a key that scans find. They do not find keys that were written. */

@@ -5,7 +5,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
@@ -20,6 +20,7 @@ import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -120,11 +121,14 @@ public final class FakeScans {
         }
         var page = new ArrayList<ReplicaStore.Row>();
         int bytes = 0;
-        for (var entry : rowsBySnapshot.get(snapshot).entrySet()) {
+        boolean ordered = query.selection().ordered() || query.everything();
+        var sorted = new TreeMap<ByteString, Value>(
+                Comparator.<ByteString>comparingInt(key -> ordered ? 0 : KeyHash.bucketOf(key.toByteArray()))
+                        .thenComparing(ByteString.unsignedLexicographicalComparator()));
+        sorted.putAll(rowsBySnapshot.get(snapshot));
+        for (var entry : (query.after() == null ? sorted : sorted.tailMap(query.after(), false)).entrySet()) {
             var key = entry.getKey();
-            boolean isAfter = query.after() == null
-                    || ByteString.unsignedLexicographicalComparator().compare(key, query.after()) > 0;
-            if (isAfter && query.span().contains(key) && hasTag(key, query.tag())) {
+            if (query.selection().span().contains(key) && hasTag(key, query.tag())) {
                 if (page.size() >= Math.min(pageRows, query.maxRows()) || bytes >= query.maxBytes()) {
                     return new ScanReply.Page(
                             new ReplicaStore.Page(
@@ -146,13 +150,13 @@ public final class FakeScans {
         return new ScanReply.Page(new ReplicaStore.Page(page, null), "", 7, term, 1_000, SlotRange.ALL);
     }
 
-    public synchronized CompletionStage<CountReply> count(PartitionId partition, KeySpan span) {
+    public synchronized CompletionStage<CountReply> count(PartitionId partition, Selection selection) {
         var other = onCount.apply(partition);
         if (other != null) {
             return CompletableFuture.completedFuture(other);
         }
         long keys = rows(partition.partition()).keySet().stream()
-                .filter(span::contains)
+                .filter(selection.span()::contains)
                 .count();
         return CompletableFuture.completedFuture(
                 new CountReply.Counted(new ReplicaStore.Estimate(keys, 10 * keys, true), 7));

@@ -23,7 +23,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 @Timeout(60)
 class ScanClientTest extends SingleNodeFixture {
-    private static final ScanOptions PAGES_OF_TEN = ScanOptions.DEFAULT.pageSize(10);
+    private static final ScanOptions PAGES_OF_TEN =
+            ScanOptions.DEFAULT.ordered().pageSize(10);
 
     @RegisterExtension
     final GrpcProxy proxy = new GrpcProxy(aitta.endpoint());
@@ -135,7 +136,7 @@ class ScanClientTest extends SingleNodeFixture {
         put("b", 3);
         proxy.loseNextResponse();
         table.deleteRange(KeyRange.ofPrefix(utf8("a"))).await();
-        assertThat(keys(KeyRange.all(), ScanOptions.DEFAULT)).containsExactly("b00", "b01", "b02");
+        assertThat(keys(KeyRange.all(), ScanOptions.DEFAULT)).containsExactlyInAnyOrder("b00", "b01", "b02");
         var sent = proxy.received(DeleteRangeRequest.class);
         assertThat(sent).hasSize(2);
         assertThat(sent.get(0).session().getSequence())

@@ -65,6 +65,11 @@ public final class ReadFreshness {
         };
     }
 
+    /** The same level for all partitions. */
+    public static ReadFreshness at(ReadLevel level) {
+        return new ReadFreshness(level, Map.of(), null);
+    }
+
     public ReadLevel of(int partition) {
         if (table == null || level == ReadLevel.STRONG) {
             return level;

@@ -1,91 +1,155 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.common.NodeId;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.node.config.CborMessage;
+import io.aitta.partition.transport.NodeRpcClient;
+import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Maps Redis cursors to scan positions. A cursor has only 64 bits, too few for a key, so it encodes the partition
- * number and this node stores the last key. If a cursor is unknown, because it was evicted or came from another node,
- * the scan restarts that partition. It may then return duplicates, which Redis allows. After 15 restarts the cursor is
- * rejected. Only the newest 10,000 positions are kept. Thread-safe.
+ * Maps the cursors of SCAN and HSCAN to positions. A cursor has 53 bits, so that it survives being parsed as a
+ * JavaScript number. That is too few for a key, so the node that issues it remembers the key, and other nodes ask it:
+ *
+ * <pre>  number: 31 bits | hash of the node's id: 10 | restarts: 4 | bucket: 8</pre>
+ *
+ * If the key is forgotten or its node is lost, the scan restarts its bucket or hash. It then returns duplicates, which
+ * Redis allows. Thread-safe.
  */
-final class Cursors {
-    private static final int MAX = 10_000;
-    private static final int PARTITION_BITS = 13;
-    private static final int RESTART_BITS = 4;
-    private static final int MAX_RESTARTS = (1 << RESTART_BITS) - 1;
-    /** The number of cursor ids that fit into the remaining bits of a positive long. */
-    private static final long NUMBERS = 1L << 63 - PARTITION_BITS - RESTART_BITS;
+public final class Cursors {
+    public static final String ACTOR = "redis-cursors";
+    private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(2);
+    private static final int MAX_KEPT = 10_000;
+
+    private static final int RESTARTS_AT = 8;
+    private static final int NODE_AT = 12;
+    private static final int NUMBER_AT = 22;
+    private static final int MAX_RESTARTS = (1 << NODE_AT - RESTARTS_AT) - 1;
+    private static final int NODE_MASK = (1 << NUMBER_AT - NODE_AT) - 1;
 
     /**
-     * @param after null to start from the beginning
-     * @param restarts how many times the scan has restarted a partition
+     * @param bucket 0 in a hash
+     * @param after null at the beginning of the bucket
+     * @param restarts how many times the scan has restarted this bucket
      */
-    record Position(int partition, ByteString after, int restarts) {
+    record Position(int bucket, ByteString after, int restarts) {
         static final Position START = new Position(0, null, 0);
 
-        /** Returns the position after a key of the same partition. */
-        Position after(ByteString key) {
-            return new Position(partition, key, restarts);
-        }
-
-        Position nextPartition() {
-            return new Position(partition + 1, null, restarts);
+        Position movedTo(int nextBucket, ByteString key) {
+            return new Position(nextBucket, key, nextBucket == bucket ? restarts : 0);
         }
     }
 
-    /** @param scope the table or hash that is scanned */
-    private record Kept(Object scope, ByteString after) {}
+    /** @param scope names the table or hash that is scanned */
+    record Kept(String scope, ByteString after) implements CborMessage {
+        static final Kept NOTHING = new Kept("", ByteString.EMPTY);
+    }
+
+    record Lookup(long cursor, ActorRef<Kept> replyTo) implements CborMessage {}
+
+    private final NodeId self;
+    private final Supplier<List<NodeId>> nodes;
+    private final BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask;
 
     // Guarded by this.
-    private final Map<Long, Kept> remembered = new LinkedHashMap<>() {
+    private final Map<Long, Kept> kept = new LinkedHashMap<>() {
         private static final long serialVersionUID = 1L;
 
         @Override
         protected boolean removeEldestEntry(Map.Entry<Long, Kept> eldest) {
-            return size() > MAX;
+            return size() > MAX_KEPT;
         }
     };
 
-    /** Starts with a random number, so that different nodes do not create the same cursors. */
-    private long last = ThreadLocalRandom.current().nextLong(NUMBERS);
+    /** Starts at random, so that the cursors of an earlier process are not mistaken for new ones. */
+    private long lastNumber = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
 
-    /**
-     * Remembers a position, and returns its cursor.
-     *
-     * @param scope the table or hash that is scanned
-     * @return a positive cursor, because 0 marks the start and end of a scan
-     */
-    synchronized long keep(Object scope, Position position) {
-        long number = 0;
-        if (position.after() != null) {
-            last = last % (NUMBERS - 1) + 1;
-            number = last;
-            remembered.put(number, new Kept(scope, position.after()));
+    Cursors(NodeId self, Supplier<List<NodeId>> nodes, BiFunction<NodeId, Long, CompletionStage<Optional<Kept>>> ask) {
+        this.self = self;
+        this.nodes = nodes;
+        this.ask = ask;
+    }
+
+    public Cursors(NodeId self, NodeRpcClient rpc) {
+        this(
+                self,
+                () -> rpc.health().members().stream()
+                        .map(member -> member.node())
+                        .toList(),
+                (node, cursor) -> rpc.<Kept>ask(node, ACTOR, LOOKUP_TIMEOUT, replyTo -> new Lookup(cursor, replyTo)));
+    }
+
+    /** The actor that responds to other nodes. It must run under the name {@link #ACTOR}. */
+    public Behavior<?> lookups() {
+        return Behaviors.<Lookup>receiveMessage(lookup -> {
+            lookup.replyTo.tell(keptFor(lookup.cursor));
+            return Behaviors.same();
+        });
+    }
+
+    /** The cursor of a position; 0 only for {@link Position#START}. */
+    synchronized long keep(String scope, Position position) {
+        long cursor = position.restarts << RESTARTS_AT | position.bucket;
+        if (position.after != null) {
+            lastNumber = lastNumber % Integer.MAX_VALUE + 1;
+            cursor |= lastNumber << NUMBER_AT | hashOf(self) << NODE_AT;
+            kept.put(cursor, new Kept(scope, position.after));
         }
-        return ((number << RESTART_BITS | position.restarts()) << PARTITION_BITS) | position.partition() + 1;
+        return cursor;
+    }
+
+    synchronized Kept keptFor(long cursor) {
+        return kept.getOrDefault(cursor, Kept.NOTHING);
     }
 
     /**
-     * @return the position from which to continue; empty if the cursor is invalid, or the scan was restarted too often
+     * The position of a cursor. Fails with a {@link RedisException} if the scan was restarted too often.
+     *
+     * @param mayWait if false, no other node is asked, and the result is complete
      */
-    synchronized Optional<Position> find(Object scope, long cursor) {
-        if (cursor == 0) {
-            return Optional.of(Position.START);
+    CompletableFuture<Position> find(String scope, long cursor, boolean mayWait) {
+        int bucket = (int) (cursor % KeyHash.BUCKETS);
+        int restarts = (int) (cursor >>> RESTARTS_AT & MAX_RESTARTS);
+        if (cursor >>> NUMBER_AT == 0) {
+            return CompletableFuture.completedFuture(new Position(bucket, null, restarts));
         }
-        int partition = (int) (cursor & (1 << PARTITION_BITS) - 1) - 1;
-        int restarts = (int) (cursor >>> PARTITION_BITS & MAX_RESTARTS);
-        long number = cursor >>> PARTITION_BITS + RESTART_BITS;
-        Kept kept = remembered.get(number);
-        ByteString after = kept != null && kept.scope().equals(scope) ? kept.after() : null;
-        if (number == 0 || after != null) {
-            return partition < 0 ? Optional.empty() : Optional.of(new Position(partition, after, restarts));
+        return lookUp(cursor, mayWait ? nodes.get() : List.of()).thenApply(found -> {
+            if (found.scope.equals(scope)) {
+                return new Position(bucket, found.after, restarts);
+            }
+            if (restarts == MAX_RESTARTS) {
+                throw new RedisException("ERR invalid cursor");
+            }
+            return new Position(bucket, null, restarts + 1);
+        });
+    }
+
+    private CompletableFuture<Kept> lookUp(long cursor, List<NodeId> candidates) {
+        var result = CompletableFuture.completedFuture(keptFor(cursor));
+        for (var node : candidates) {
+            if (hashOf(node) == (cursor >>> NODE_AT & NODE_MASK) && !node.equals(self)) {
+                result = result.thenCompose(found -> found.equals(Kept.NOTHING)
+                        ? ask.apply(node, cursor).thenApply(response -> response.orElse(found))
+                        : CompletableFuture.completedFuture(found));
+            }
         }
-        return partition < 0 || restarts == MAX_RESTARTS
-                ? Optional.empty()
-                : Optional.of(new Position(partition, null, restarts + 1));
+        return result;
+    }
+
+    private static int hashOf(NodeId node) {
+        return node.value().hashCode() & NODE_MASK;
     }
 }

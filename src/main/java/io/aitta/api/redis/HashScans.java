@@ -39,12 +39,26 @@ final class HashScans {
 
     static Plan scan(Request request) {
         var options = ScanOptions.read(request, 3, true);
-        Object scope = request.client.table + '\0' + request.text(1);
-        var from = ScanOptions.from(request, 2, scope);
+        String scope = request.client.table + '\0' + request.text(1);
+        var services = request.services;
+        var found = services.cursors().find(scope, ScanOptions.cursor(request, 2), !request.isQueued);
+        if (found.isDone()) {
+            return scan(request, options, scope, found.join());
+        }
+        // Another node has the position. The page may overlap with pipelined writes, as any page after the first may.
+        var level = request.client.readLevel;
+        var pinned = request.in(request.table());
+        return new Plan.Alone(() -> found.thenApply(from -> scan(pinned, options, scope, from))
+                .thenCompose(page -> services.runner()
+                        .run(page.steps(), level, services.deadline())
+                        .thenApply(done -> (Reply) page.next())));
+    }
+
+    private static Plan.Keyed scan(Request request, ScanOptions options, String scope, Cursors.Position from) {
         int count = (int) Math.min(options.count(DEFAULT_PAGE), LARGEST_PAGE);
         return new Plan.Keyed(List.of(read(request, !options.namesOnly()).part(from.after(), count)), replies -> {
             var page = replies.get(0);
-            long next = page.hasNext() ? request.services.cursors().keep(scope, from.after(page.getNext())) : 0;
+            long next = page.hasNext() ? request.services.cursors().keep(scope, from.movedTo(0, page.getNext())) : 0;
             var found = new ArrayList<ByteString>();
             for (var field : fieldsOf(page)) {
                 if (options.matches(field.name)) {

@@ -1,13 +1,16 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.api.ApiException;
+import io.aitta.api.keys.ReadFreshness;
+import io.aitta.api.redis.Cursors.Position;
+import io.aitta.api.scan.SlotReader;
+import io.aitta.api.scan.TableScan;
+import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.ValueTypes;
 import io.aitta.kv.redis.Glob;
-import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.proto.v1.CountResponse;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,11 +21,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 
 /** Commands on all keys of a table. */
 final class ScanCommands {
     private static final int DEFAULT_PAGE = 10;
+    private static final int MAX_ROWS = 8_192;
+    private static final int PAGE_BYTES = 512 << 10;
     /** The maximum number of pages that one SCAN reads. Its reply may therefore have a cursor but no keys. */
     private static final int MAX_PAGES = 64;
     /** The number of keys that RANDOMKEY reads and chooses from. */
@@ -37,27 +41,55 @@ final class ScanCommands {
         found.add(key);
     }
 
+    private static SlotReader reader(Request request, ReadLevel level) {
+        return new SlotReader(
+                request.services.node().partitions(),
+                request.services.routing(),
+                request.table(),
+                ReadFreshness.at(level));
+    }
+
+    /** The keys that can match a pattern. Those that exist during the whole scan are found, others may be missed. */
+    private static TableScan candidates(Request request, Glob pattern, Position from) {
+        var span = KeySpan.ofPrefix(ByteString.copyFrom(pattern.prefix()));
+        return TableScan.ofKeys(reader(request, request.client.readLevel), span, from.bucket(), from.after());
+    }
+
+    private static CompletionStage<List<Row>> read(Request request, TableScan scan, int rows) {
+        return scan.read(rows, PAGE_BYTES, request.services.deadline());
+    }
+
     static Plan scan(Request request) {
         var options = ScanOptions.read(request, 2, false);
-        Object scope = request.table().id(0);
-        var from = ScanOptions.from(request, 1, scope);
-        var walk = new KeyScanner(request, options.pattern().orElse(Glob.ALL), from);
-        var left = new AtomicInteger((int) Math.min(KeyScanner.MAX_ROWS, options.count(DEFAULT_PAGE)));
+        long cursor = ScanOptions.cursor(request, 1);
+        String scope = request.table().id(0).toString();
+        return new Plan.Alone(() -> request.services
+                .cursors()
+                .find(scope, cursor, true)
+                .thenCompose(from -> scan(request, options, scope, from)));
+    }
+
+    private static CompletionStage<Reply> scan(Request request, ScanOptions options, String scope, Position from) {
+        var walk = candidates(request, options.pattern().orElse(Glob.ALL), from);
+        var left = new AtomicInteger((int) Math.min(MAX_ROWS, options.count(DEFAULT_PAGE)));
         var pages = new AtomicInteger();
         var found = new ArrayList<ByteString>();
-        return new Plan.Alone(() -> repeatWhile(
+        return repeatWhile(
                         () -> !walk.hasEnded() && left.get() > 0 && pages.getAndIncrement() < MAX_PAGES,
-                        () -> walk.next(left.get()).thenAccept(rows -> {
+                        () -> read(request, walk, left.get()).thenAccept(rows -> {
                             left.addAndGet(-rows.size());
                             rows.stream()
                                     .filter(row -> isWanted(row, options))
                                     .forEach(row -> collect(request, row.key(), found));
                         }))
                 .thenApply(done -> {
-                    long cursor =
-                            walk.hasEnded() ? 0 : request.services.cursors().keep(scope, walk.position());
-                    return ScanOptions.reply(cursor, found);
-                }));
+                    var next = walk.hasEnded()
+                            ? Position.START
+                            : from.movedTo(
+                                    walk.cursor().slots().firstBucket(),
+                                    walk.cursor().after());
+                    return ScanOptions.reply(request.services.cursors().keep(scope, next), found);
+                });
     }
 
     private static boolean isWanted(Row row, ScanOptions options) {
@@ -70,10 +102,10 @@ final class ScanCommands {
 
     static Plan keys(Request request) {
         var pattern = new Glob(request.raw(1));
-        var walk = new KeyScanner(request, pattern, Cursors.Position.START);
+        var walk = candidates(request, pattern, Position.START);
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
-        return new Plan.Alone(() -> repeatWhile(() -> !walk.hasEnded(), () -> walk.next(KeyScanner.MAX_ROWS)
+        return new Plan.Alone(() -> repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
                         .thenAccept(rows -> {
                             for (Row row : rows) {
                                 if (pattern.isAll() || pattern.matches(row.key().toByteArray())) {
@@ -86,18 +118,15 @@ final class ScanCommands {
                 .thenApply(done -> Reply.bulks(found)));
     }
 
-    /** Picks a key from the first non-empty partition, starting at a random one. The distribution is not uniform. */
+    /** Picks one of the first keys from a random bucket on, or else from the start. The distribution is not uniform. */
     static Plan randomKey(Request request) {
-        int partitions = request.table().partitions();
-        int first = ThreadLocalRandom.current().nextInt(partitions);
-        var looked = new AtomicInteger();
+        var rest = candidates(
+                request, Glob.ALL, new Position(ThreadLocalRandom.current().nextInt(KeyHash.BUCKETS), null, 0));
+        var all = candidates(request, Glob.ALL, Position.START);
         var found = new ArrayList<Row>();
-        return new Plan.Alone(() -> repeatWhile(() -> found.isEmpty() && looked.get() < partitions, () -> {
-                    int partition = (first + looked.getAndIncrement()) % partitions;
-                    return new KeyScanner(request, Glob.ALL, new Cursors.Position(partition, null, 0))
-                            .next(RANDOM_ROWS)
-                            .thenAccept(found::addAll);
-                })
+        return new Plan.Alone(() -> repeatWhile(() -> found.isEmpty() && !all.hasEnded(), () -> read(
+                                request, rest.hasEnded() ? all : rest, RANDOM_ROWS)
+                        .thenAccept(found::addAll))
                 .thenApply(done -> found.isEmpty()
                         ? Reply.NIL
                         : Reply.bulk(found.get(ThreadLocalRandom.current().nextInt(found.size()))
@@ -141,23 +170,8 @@ final class ScanCommands {
 
     /** Counts the keys of the client's table. For large partitions the count is an estimate. */
     static CompletionStage<Long> count(Request request) {
-        var routes = request.table();
-        List<CompletableFuture<CountReply>> counts = IntStream.range(0, routes.partitions())
-                .mapToObj(partition -> request.services
-                        .node()
-                        .partitions()
-                        .count(routes.id(partition), KeySpan.ALL, ReadLevel.STRONG, request.services.deadline())
-                        .toCompletableFuture())
-                .toList();
-        return CompletableFuture.allOf(counts.toArray(CompletableFuture[]::new))
-                .thenApply(done ->
-                        counts.stream().mapToLong(count -> keysOf(count.join())).sum());
-    }
-
-    private static long keysOf(CountReply response) {
-        if (response instanceof Rejection rejected) {
-            throw ApiException.of(rejected);
-        }
-        return ((CountReply.Counted) response).estimate().keys();
+        return reader(request, ReadLevel.STRONG)
+                .count(KeySpan.ALL, request.services.deadline())
+                .thenApply(CountResponse.Builder::getKeys);
     }
 }

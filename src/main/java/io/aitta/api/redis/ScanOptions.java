@@ -55,13 +55,10 @@ record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, bo
         return pattern.isEmpty() || pattern.get().matches(name.toByteArray());
     }
 
-    /** Resolves the cursor in a request to a position. */
-    static Cursors.Position from(Request request, int position, Object scope) {
+    static long cursor(Request request, int position) {
         return Numbers.read(request.bytes(position)).stream()
                 .filter(cursor -> cursor >= 0)
-                .mapToObj(cursor -> request.services.cursors().find(scope, cursor))
                 .findFirst()
-                .flatMap(found -> found)
                 .orElseThrow(() -> new RedisException("ERR invalid cursor"));
     }
 

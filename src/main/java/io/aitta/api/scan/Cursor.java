@@ -3,6 +3,8 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -11,30 +13,33 @@ import java.util.zip.CRC32C;
 
 /**
  * The position at which a scan continues. It is opaque to clients, and encodes a version, a checksum of the rest, the
- * cluster, the table's epoch, the range's checksum, the partition, the snapshot, and the last key that was read, if
- * any.
+ * cluster, the table's epoch, the range's checksum, and the components.
  *
- * @param after the last key that was read; null to start at the beginning of the partition
- * @param snapshot the id of the partition's snapshot; empty if there is none yet
+ * @param slots the scan continues with the first of them, and reads them all from the snapshot, if there is one
+ * @param after the last key that was read; null to start at the beginning of the first slot's bucket
+ * @param partition the partition that has the snapshot. It may have been split since
+ * @param snapshot empty if there is none yet
  */
-record Cursor(int partition, ByteString after, String snapshot) {
-    private static final byte VERSION = 2;
+public record Cursor(SlotRange slots, ByteString after, int partition, String snapshot) {
+    private static final byte VERSION = 3;
     private static final int CHECKSUM_AT = 1;
     private static final int BODY_AT = CHECKSUM_AT + Integer.BYTES;
 
-    static Cursor atBeginningOf(ResolvedRange part) {
-        return new Cursor(part.first(), null, "");
+    static Cursor at(SlotRange slots, ByteString after) {
+        return new Cursor(slots, after, 0, "");
     }
 
     ByteString encode(TableRoutes table, ResolvedRange part) {
         byte[] where = snapshot.getBytes(StandardCharsets.UTF_8);
-        int length = BODY_AT + Long.BYTES + 4 * Integer.BYTES + where.length + 1 + (after == null ? 0 : after.size());
+        int length = BODY_AT + Long.BYTES + 5 * Integer.BYTES + where.length + 1 + (after == null ? 0 : after.size());
         var bytes = ByteBuffer.allocate(length)
                 .put(VERSION)
                 .putInt(0)
                 .putInt(table.clusterHash())
                 .putLong(table.tableEpoch())
                 .putInt(part.checksum())
+                .putShort((short) slots.first())
+                .putShort((short) slots.last())
                 .putInt(partition)
                 .putInt(where.length)
                 .put(where)
@@ -65,7 +70,7 @@ record Cursor(int partition, ByteString after, String snapshot) {
                 throw bad("it belongs to another table, or to an earlier one of this name");
             }
             if (bytes.getInt() != part.checksum()) {
-                throw bad("it belongs to a scan of another table or range");
+                throw bad("it belongs to a scan of another table, range or order");
             }
             return decodePlace(bytes, part);
         } catch (BufferUnderflowException | NegativeArraySizeException tooShort) {
@@ -74,6 +79,8 @@ record Cursor(int partition, ByteString after, String snapshot) {
     }
 
     private static Cursor decodePlace(ByteBuffer bytes, ResolvedRange part) {
+        int first = bytes.getShort();
+        int last = bytes.getShort();
         int partition = bytes.getInt();
         int snapshotBytes = bytes.getInt();
         if (snapshotBytes > bytes.remaining()) {
@@ -83,11 +90,15 @@ record Cursor(int partition, ByteString after, String snapshot) {
         bytes.get(snapshot);
         boolean hasAfter = bytes.get() != 0;
         ByteString after = hasAfter ? ByteString.copyFrom(bytes) : null;
-        boolean isInside = partition >= part.first() && partition <= part.last();
+        boolean isInside = first <= last
+                && part.slots().contains(first)
+                && part.slots().contains(last)
+                && partition >= 0
+                && partition < KeyHash.BUCKETS;
         if (!isInside || bytes.hasRemaining() || after != null && !part.span().contains(after)) {
             throw bad("it points outside of the range");
         }
-        return new Cursor(partition, after, new String(snapshot, StandardCharsets.UTF_8));
+        return new Cursor(new SlotRange(first, last), after, partition, new String(snapshot, StandardCharsets.UTF_8));
     }
 
     private static int checksum(byte[] bytes) {

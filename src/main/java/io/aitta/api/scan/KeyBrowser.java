@@ -47,7 +47,7 @@ public final class KeyBrowser {
         return ApiException.inField(
                 ErrorReason.BAD_CURSOR,
                 "after",
-                "this value is not from a page of the same table and prefix; leave it out to get the first page");
+                "this value is not from a page of the same table, prefix and order; leave it out to get the first page");
     }
 
     private static ScanRequest scan(BrowseKeysRequest request) {
@@ -61,6 +61,7 @@ public final class KeyBrowser {
                 .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                 .setCursor(cursor(request.getAfter()))
                 .setRelaxed(true)
+                .setOrdered(request.getOrdered())
                 .build();
     }
 

@@ -5,6 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TextSanitizer;
 import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.proto.v1.ErrorReason;
@@ -16,14 +17,13 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * The part of a table that a {@link KeyRange} selects: the keys of a span, in one partition or in all of them.
+ * The part of a table that a {@link KeyRange} selects: the keys of a span, in one slot or in all of them.
  *
  * @param tag only keys with this hash tag; null for all keys of the span
- * @param first the first partition that may hold such keys
- * @param last the last one
+ * @param slots the slots that such keys may have
  * @param checksum the checksum of the table's name and the range; cursors contain it
  */
-record ResolvedRange(KeySpan span, ByteString tag, int first, int last, int checksum) {
+record ResolvedRange(KeySpan span, ByteString tag, SlotRange slots, int checksum) {
     /** @throws ApiException if no key can be in the range, or one of its fields is invalid */
     static ResolvedRange of(KeyRange range, TableRoutes table, LimitSettings limits) {
         checkSize(range.getPrefix(), "prefix", limits);
@@ -41,14 +41,16 @@ record ResolvedRange(KeySpan span, ByteString tag, int first, int last, int chec
         Optional<ByteString> common =
                 KeyHash.tagOf(range.getPrefix().toByteArray()).map(ByteString::copyFrom);
         ByteString tag = range.getTag().isEmpty() ? null : checkedTag(range.getTag(), common);
-        int first = 0;
-        int last = table.partitions() - 1;
-        if (tag != null || common.isPresent()) {
-            // If the prefix contains a whole hash tag, all keys that start with it have this tag.
-            first = table.idOf(keyOf(tag != null ? tag : common.get())).partition();
-            last = first;
-        }
-        return new ResolvedRange(span, common.isPresent() ? null : tag, first, last, checksum(table.name(), range));
+        var slots = tag == null
+                ? span.slots()
+                : KeySpan.ofPrefix(ByteString.copyFrom(keyOf(tag))).slots();
+        // If the prefix contains a whole hash tag, all keys that start with it have this tag.
+        return new ResolvedRange(span, common.isPresent() ? null : tag, slots, checksum(table.name(), range));
+    }
+
+    /** The same range for an ordered scan, whose cursors mean something else. */
+    ResolvedRange inKeyOrder() {
+        return new ResolvedRange(span, tag, slots, ~checksum);
     }
 
     /** Whether no field is set, so that the range is the whole table. */

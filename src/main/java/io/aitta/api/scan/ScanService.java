@@ -1,31 +1,26 @@
 package io.aitta.api.scan;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.Routing;
-import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
-import io.aitta.partition.replica.PartitionAccess.ScanQuery;
-import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
-import java.util.Map;
+import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Function;
 import org.apache.pekko.Done;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.javadsl.Source;
@@ -44,7 +39,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
     private static final int STREAM_PAGE_BYTES = 128 << 10;
 
     private static final int PAGE_ROWS = 8_192;
-    private static final int ENTRY_OVERHEAD_BYTES = 160;
+    static final int ENTRY_OVERHEAD_BYTES = 160;
     /** The maximum number of reads for a page. If none has found a key, the page is empty and only moves the cursor. */
     private static final int MAX_READS = 64;
 
@@ -61,7 +56,7 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                 },
                 Scan::next,
                 scan -> {
-                    scan.cancel();
+                    scan.rows.releaseSnapshots();
                     return CompletableFuture.completedFuture(Done.getInstance());
                 });
     }
@@ -71,46 +66,42 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
         return new Scan(request, 0, call.memory()).page(limits.responseBytes(), call.deadlineNanos());
     }
 
-    /**
-     * A scan in progress, starting from a cursor. It reads the partitions sequentially, one page at a time and on
-     * demand. Request a page only after the previous one has completed. Any thread may call {@link #cancel}.
-     */
+    /** The pages of one call. Request a page only after the previous one has completed. */
     private final class Scan {
-        private final ScanRequest request;
         /** The per-page timeout of a streaming scan. */
         private final long pageNanos;
 
         private final Reservation memory;
         private final TableRoutes table;
         private final ResolvedRange part;
-        private final ReadFreshness freshness;
+        private final SlotReader reader;
+        private final TableScan rows;
         private final ExpiryClock expiryClock = new ExpiryClock(partitions);
-        private Cursor cursor;
+
         /** The number of rows left before the limit is reached. */
         private long left;
-
-        private boolean ended;
-        private boolean cancelled;
 
         /** @throws ApiException if the request is invalid */
         Scan(ScanRequest request, long pageNanos, Reservation memory) {
             this.memory = memory;
-            this.request = request;
             this.pageNanos = pageNanos;
             table = routing.now().table(request.getTable());
-            part = ResolvedRange.of(request.getRange(), table, limits);
-            freshness = ReadFreshness.of(
+            var range = ResolvedRange.of(request.getRange(), table, limits);
+            part = request.getOrdered() ? range.inKeyOrder() : range;
+            var freshness = ReadFreshness.of(
                     request.getConsistency(), request.getMaxStalenessMillis(), request.getHeader(), table);
-            cursor = request.getCursor().isEmpty()
-                    ? Cursor.atBeginningOf(part)
+            var cursor = request.getCursor().isEmpty()
+                    ? Cursor.at(part.slots(), null)
                     : Cursor.decode(request.getCursor(), table, part);
+            reader = new SlotReader(partitions, routing, table, freshness);
+            rows = new TableScan(reader, part, request, cursor, memory);
             // The limit is unsigned: a negative value is a number beyond any table's size. 0 means no limit.
             left = request.getLimit() <= 0 ? Long.MAX_VALUE : request.getLimit();
         }
 
         /** The next page of a stream; empty after the end. */
         CompletionStage<Optional<ScanResponse>> next() {
-            if (hasEnded() || left <= 0) {
+            if (rows.hasEnded() || left <= 0) {
                 return CompletableFuture.completedFuture(Optional.empty());
             }
             return page(Math.min(limits.responseBytes(), STREAM_PAGE_BYTES), System.nanoTime() + pageNanos)
@@ -120,28 +111,8 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                     });
         }
 
-        private synchronized boolean hasEnded() {
-            return ended;
-        }
-
         CompletionStage<ScanResponse> page(int maxBytes, long deadlineNanos) {
             return new Page((int) Math.min(left, PAGE_ROWS), Math.min(maxBytes, PAGE_BYTES), deadlineNanos).readMore();
-        }
-
-        /** Cancels the scan, so that its snapshot can be closed. */
-        synchronized void cancel() {
-            cancelled = true;
-            if (!cursor.snapshot().isEmpty()) {
-                partitions.release(table.id(cursor.partition()), cursor.snapshot());
-            }
-        }
-
-        private synchronized void moveTo(Cursor next) {
-            cursor = next;
-            ended = next.partition() > part.last();
-            if (cancelled) {
-                cancel();
-            }
         }
 
         private ScanEntry entry(Row row) {
@@ -160,7 +131,6 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
             private final Queue<ScanEntry> entries = new ConcurrentLinkedQueue<>();
 
             private long chargedBytes;
-            private final Map<Integer, Long> positions = new TreeMap<>();
             private final long deadlineNanos;
             private int rowsLeft;
             private int bytesLeft;
@@ -173,48 +143,30 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
             }
 
             CompletionStage<ScanResponse> readMore() {
-                Cursor from = cursor;
                 reads++;
-                var query = new ScanQuery(
-                        part.span(),
-                        part.tag(),
-                        from.after(),
-                        rowsLeft,
-                        bytesLeft,
-                        request.getKeysOnly(),
-                        from.snapshot(),
-                        request.getRelaxed(),
-                        false);
-                return partitions
-                        .scan(table.id(from.partition()), query, freshness.of(from.partition()), deadlineNanos)
-                        .thenCompose(reply -> {
-                            if (reply instanceof ScanReply.Page page) {
-                                return take(from, page);
-                            }
-                            if (reads == 1) {
-                                throw ApiException.of((Rejection) reply);
+                return rows.read(rowsLeft, bytesLeft, deadlineNanos)
+                        .handle((found, failure) -> {
+                            if (failure == null) {
+                                return take(found);
                             }
                             // Return the entries found so far. The next page resumes at the rejected read.
-                            return finish();
-                        });
+                            return reads > 1
+                                    ? finish()
+                                    : CompletableFuture.<ScanResponse>failedFuture(ApiException.of(failure));
+                        })
+                        .thenCompose(Function.identity());
             }
 
-            private CompletionStage<ScanResponse> take(Cursor from, ScanReply.Page page) {
+            private CompletionStage<ScanResponse> take(List<Row> found) {
                 long bytes = 0;
-                for (Row row : page.rows().rows()) {
+                for (Row row : found) {
                     entries.add(entry(row));
-                    bytes += row.key().size() + row.value().bytes().length + ENTRY_OVERHEAD_BYTES;
+                    bytes += row.bytes() + ENTRY_OVERHEAD_BYTES;
                     rowsLeft--;
-                    bytesLeft -= row.key().size() + row.value().bytes().length;
+                    bytesLeft -= row.bytes();
                 }
-                positions.merge(from.partition(), page.index(), Math::max);
-                ByteString next = page.rows().next();
-                moveTo(
-                        next == null
-                                ? new Cursor(from.partition() + 1, null, "")
-                                : new Cursor(from.partition(), next, page.snapshot()));
-                boolean isCut = next != null && !entries.isEmpty();
-                if (ended || isCut || rowsLeft <= 0 || bytesLeft <= 0 || reads >= MAX_READS) {
+                boolean isCut = !rows.hasEnded() && rows.cursor().after() != null && !entries.isEmpty();
+                if (rows.hasEnded() || isCut || rowsLeft <= 0 || bytesLeft <= 0 || reads >= MAX_READS) {
                     return finish();
                 }
                 chargedBytes += bytes;
@@ -227,13 +179,9 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                 var response = ScanResponse.newBuilder().addAllEntries(entries);
                 entries.clear();
                 memory.add(-chargedBytes);
-                response.setHeader(routing.now()
-                        .header(positions.entrySet().stream()
-                                .map(position ->
-                                        RoutingTable.position(table.id(position.getKey()), position.getValue()))
-                                .toList()));
-                if (!ended) {
-                    response.setCursor(cursor.encode(table, part));
+                response.setHeader(routing.now().header(reader.takePositions()));
+                if (!rows.hasEnded()) {
+                    response.setCursor(rows.cursor().encode(table, part));
                 }
                 return CompletableFuture.completedFuture(response.build());
             }

@@ -1,42 +1,37 @@
 package io.aitta.api.scan;
 
-import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.api.RoutingTable;
+import io.aitta.api.Routing;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.keys.MultiWrite;
 import io.aitta.api.keys.PartitionRequest;
-import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
-import io.aitta.partition.replica.PartitionAccess.ReadLevel;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
-import io.aitta.partition.replica.PartitionAccess.ScanQuery;
-import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.v1.Condition;
 import io.aitta.proto.v1.DeleteResponse;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Position;
+import io.aitta.proto.v1.ScanRequest;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
-import java.util.function.Supplier;
 
 /**
  * The keys in a range that share a hash tag. They are not contiguous in key order, so they are found by paging through
- * a snapshot of their partition. If the snapshot is lost, the request fails rather than continuing on another one.
+ * a snapshot of their bucket. If the snapshot is lost, the request fails rather than continuing on another one.
  *
- * @param part must have a hash tag, and so only one partition
+ * @param part must have a hash tag, and so only one slot
  */
-record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRange part, Call call) {
+record TaggedKeys(SlotReader reader, ResolvedRange part, Call call) {
     static final int PAGE_ROWS = 512;
     /** The size limit for the keys and values in a page. It may be exceeded by one row. */
     static final int PAGE_BYTES = 256 << 10;
@@ -51,55 +46,39 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRan
      *
      * @param visitor receives every page, which can be empty. The next page follows when the returned stage completes.
      *     If the stage fails, so does the visit
-     * @return the log index of the snapshot; fails with an {@link ApiException} if the partition cannot be read to its
-     *     end
+     * @return fails with an {@link ApiException} if the bucket cannot be read to its end
      */
-    CompletionStage<Long> visit(ReadLevel level, boolean keysOnly, Function<List<Row>, CompletionStage<?>> visitor) {
-        var snapshot = new AtomicReference<>("");
+    CompletionStage<Void> visit(boolean keysOnly, Function<List<Row>, CompletionStage<?>> visitor) {
+        var options = ScanRequest.newBuilder().setKeysOnly(keysOnly).build();
+        var scan = new TableScan(reader, part, options, Cursor.at(part.slots(), null), call.memory());
         return CompletableFuture.completedFuture(null)
-                .thenCompose(begin -> visitAfter(null, snapshot, level, keysOnly, visitor))
-                .whenComplete((index, failure) -> {
-                    if (failure != null && !snapshot.get().isEmpty()) {
-                        partitions.release(partition, snapshot.get());
-                    }
+                .thenCompose(begin -> visitRest(scan, visitor))
+                .exceptionally(failure -> {
+                    scan.releaseSnapshots();
+                    throw retryable(ApiException.of(failure));
                 });
     }
 
-    private CompletionStage<Long> visitAfter(
-            ByteString after,
-            AtomicReference<String> snapshot,
-            ReadLevel level,
-            boolean keysOnly,
-            Function<List<Row>, CompletionStage<?>> visitor) {
+    private CompletionStage<Void> visitRest(TableScan scan, Function<List<Row>, CompletionStage<?>> visitor) {
+        if (scan.hasEnded()) {
+            return CompletableFuture.completedFuture(null);
+        }
         if (call.isExpired()) {
             throw ApiException.of(
                     ErrorReason.DEADLINE_EXCEEDED,
                     "the deadline passed before all keys with the hash tag were looked at");
         }
-        var query = new ScanQuery(
-                part.span(), part.tag(), after, PAGE_ROWS, PAGE_BYTES, keysOnly, snapshot.get(), false, false);
-        return partitions.scan(partition, query, level, call.deadlineNanos()).thenCompose(response -> {
-            if (response instanceof Rejection rejected) {
-                throw toApiException(rejected);
-            }
-            var page = (ScanReply.Page) response;
-            ByteString next = page.rows().next();
-            snapshot.set(page.snapshot());
-            return visitor.apply(page.rows().rows())
-                    .thenCompose(done -> next == null
-                            ? CompletableFuture.completedFuture(page.index())
-                            : visitAfter(next, snapshot, level, keysOnly, visitor));
-        });
+        return scan.read(PAGE_ROWS, PAGE_BYTES, call.deadlineNanos())
+                .thenCompose(rows -> visitor.apply(rows).thenCompose(done -> visitRest(scan, visitor)));
     }
 
-    /** Converts a rejection. The client did not ask for a scan, so SCAN_EXPIRED becomes a retryable error. */
-    private ApiException toApiException(Rejection rejection) {
-        return rejection.reason() == ErrorReason.SCAN_EXPIRED
+    /** The client did not ask for a scan, so SCAN_EXPIRED becomes a retryable error. */
+    private static ApiException retryable(ApiException error) {
+        return error.reason() == ErrorReason.SCAN_EXPIRED
                 ? ApiException.of(
                         ErrorReason.NO_PRIMARY,
-                        "the node that scanned " + partition
-                                + " was lost, or has too many other scans; send the request again")
-                : ApiException.of(rejection);
+                        "the node that looked for the keys was lost, or has too many other scans; send the request again")
+                : error;
     }
 
     /**
@@ -109,12 +88,13 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRan
      * <p>The writes have no session, because they are idempotent: a removal that arrives late finds another version, or
      * no key.
      *
-     * @return the partition's log index; fails with an {@link ApiException}
+     * @return the log indexes that were read or written; fails with an {@link ApiException}
      */
-    CompletionStage<Position> remove(Supplier<MultiWrite> newWrites, Acknowledgement acknowledgement) {
+    CompletionStage<List<Position>> remove(
+            PartitionAccess partitions, Routing routing, Acknowledgement acknowledgement) {
         var removal = new Removal();
-        return visit(ReadLevel.STRONG, true, rows -> {
-                    var writes = newWrites.get();
+        return visit(true, rows -> {
+                    var writes = new MultiWrite(routing, reader.table());
                     for (Row row : rows) {
                         var unchanged = Condition.newBuilder()
                                 .setVersion(row.value().version())
@@ -123,11 +103,12 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRan
                     }
                     return writes.run(partitions, acknowledgement, call).thenAccept(removal::take);
                 })
-                .handle((snapshotIndex, failure) -> {
+                .handle((done, failure) -> {
                     if (failure != null) {
                         throw removal.ended(ApiException.of(failure));
                     }
-                    return RoutingTable.position(partition, Math.max(removal.index, snapshotIndex));
+                    reader.takePositions().forEach(read -> removal.positions.putIfAbsent(read.getPartition(), read));
+                    return List.copyOf(removal.positions.values());
                 });
     }
 
@@ -135,8 +116,8 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRan
     private final class Removal {
         /** The number of removed keys. With FAST, the number of removals that the primary has put into its log. */
         private long removed;
-        /** The log index of the last step that removed keys; 0 if none did. */
-        private long index;
+        /** The last write to each partition: the tag's slot may be split off meanwhile. */
+        private final Map<Integer, Position> positions = new TreeMap<>();
 
         void take(MultiWrite.Done done) {
             ApiException worst = null;
@@ -153,7 +134,7 @@ record TaggedKeys(PartitionAccess partitions, PartitionId partition, ResolvedRan
                     }
                 }
             }
-            done.positions().forEach(position -> index = Math.max(index, position.getIndex()));
+            done.positions().forEach(position -> positions.put(position.getPartition(), position));
             if (worst != null) {
                 throw worst;
             }

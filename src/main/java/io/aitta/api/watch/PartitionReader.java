@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -191,7 +192,8 @@ final class PartitionReader {
     }
 
     private CompletionStage<Void> scan() {
-        var query = new ScanQuery(KeySpan.ALL, null, next, RECORD_ROWS, RECORD_BYTES, false, snapshot, false, true);
+        var query = new ScanQuery(
+                Selection.of(KeySpan.ALL), null, next, RECORD_ROWS, RECORD_BYTES, false, snapshot, false, true);
         return partitions
                 .scan(partition, query, ReadLevel.STRONG, System.nanoTime() + recordNanos)
                 .thenAccept(reply -> {

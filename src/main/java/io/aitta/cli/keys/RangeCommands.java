@@ -30,8 +30,8 @@ final class RangeCommands {
             description = {
                 "Prints the keys of a table or of a range, with their values.",
                 "Each line has KEY, a tab and the value, escaped as by mget; with --keys-only just the key. "
-                        + "Partitions follow one another. Within a partition, keys are in the order of their bytes, "
-                        + "and the scan sees a snapshot. Only one page is held in memory. Ctrl-C stops the scan after a "
+                        + "Keys come in no particular order unless --ordered is given. Each partition is read "
+                        + "from a snapshot. Only one page is held in memory. Ctrl-C stops the scan after a "
                         + "whole line, with exit code 130.",
                 "--page prints one page, and a cursor on stderr. To get the next page, run the command again "
                         + "with --cursor and the same range, within 30 s unless --relaxed is given."
@@ -47,7 +47,7 @@ final class RangeCommands {
             footer = {
                 "  aitta scan --prefix user: --limit 10",
                 "  aitta scan --tag acct --keys-only",
-                "  aitta scan --from 2026-01 --to 2026-02 -o json | jq -r .key",
+                "  aitta scan --from 2026-01 --to 2026-02 --ordered -o json | jq -r .key",
                 "  aitta scan --page --limit 100",
                 "  aitta scan --page --limit 100 --cursor CAESBWs6MTAw"
             })
@@ -57,6 +57,12 @@ final class RangeCommands {
 
         @Option(names = "--keys-only", description = "Print no values.")
         private boolean keysOnly;
+
+        @Option(
+                names = "--ordered",
+                description = "Print the keys in the order of their bytes. This is slower, and if it spans partitions, "
+                        + "each page is read from new snapshots.")
+        private boolean ordered;
 
         @Option(names = "--limit", paramLabel = "N", description = "The maximum number of keys to print.")
         private Long limit;
@@ -98,6 +104,7 @@ final class RangeCommands {
             Numbers.checkLimit(limit);
             ScanOptions options = limit == null ? ScanOptions.DEFAULT : ScanOptions.DEFAULT.limit(limit);
             options = keysOnly ? options.keysOnly() : options;
+            options = ordered ? options.ordered() : options;
             return relaxed ? options.relaxed() : options;
         }
 

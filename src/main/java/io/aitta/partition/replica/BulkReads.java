@@ -2,6 +2,8 @@ package io.aitta.partition.replica;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
+import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.kv.SlotRanges;
 import io.aitta.partition.replica.OpenScans.Snapshot;
 import io.aitta.partition.replica.OpenScans.Taken;
@@ -15,7 +17,6 @@ import io.aitta.partition.replica.PartitionAccess.ScanReply;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.storage.rocksdb.ReplicaStore;
-import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Optional;
@@ -163,26 +164,30 @@ public final class BulkReads {
 
     private static Optional<BulkReply> scan(LocalReplica replica, ScanQuery query, ReadLevel level, Snapshot snapshot) {
         if (snapshot.view() == null) {
-            replica.read(level, leased -> replica.store().view(), ReplicaStore.View::close)
+            replica.read(level, leased -> open(replica.store(), query.selection()), ReplicaStore.View::close)
                     .ifPresent(snapshot::opened);
         }
         var view = snapshot.view();
         if (view == null) {
             return Optional.empty();
         }
+        var applied = view.applyState();
+        if (!query.everything()
+                && !SlotRanges.of(applied).contains(query.selection().slots())) {
+            return Optional.of(misrouted(replica, query.selection()));
+        }
         int maxRows = Math.min(query.maxRows(), MAX_ROWS);
         int maxBytes = Math.min(query.maxBytes(), MAX_BYTES);
         var page = query.everything()
                 ? view.everything(query.after(), maxRows, maxBytes)
                 : view.scan(
-                        Selection.of(query.span()).inKeyOrder(),
+                        query.selection(),
                         query.after(),
                         wanted(query.tag()),
                         maxRows,
                         maxBytes,
                         query.keysOnly(),
                         replica.nowMillis());
-        var applied = view.applyState();
         String name = page.next() == null ? "" : new SnapshotId(replica.node(), snapshot.number()).toString();
         return Optional.of(new ScanReply.Page(
                 page,
@@ -191,6 +196,15 @@ public final class BulkReads {
                 applied.getAppliedTerm(),
                 applied.getTimestampMillis(),
                 SlotRanges.of(applied)));
+    }
+
+    /** A scan of a whole table reads each block once, and must not displace clients' data from the cache. */
+    private static ReplicaStore.View open(ReplicaStore store, Selection selection) {
+        return selection.span().equals(KeySpan.ALL) && !selection.ordered() ? store.view() : store.cachingView();
+    }
+
+    private static Rejection misrouted(LocalReplica replica, Selection selection) {
+        return new Rejection(ErrorReason.WRONG_PARTITION, replica.id() + " does not own all of " + selection.slots());
     }
 
     private static Predicate<ByteString> wanted(ByteString tag) {
@@ -206,9 +220,14 @@ public final class BulkReads {
     private static Optional<BulkReply> count(LocalReplica replica, Query.Count query, ReadLevel level) {
         return replica.read(
                 level,
-                leased -> new CountReply.Counted(
-                        replica.store().estimate(Selection.of(query.span()), replica.nowMillis()),
-                        replica.newestIndex()),
+                leased -> {
+                    var estimate = replica.store().estimate(query.selection(), replica.nowMillis());
+                    // Afterwards, because a split may be applied at any time.
+                    return SlotRanges.of(replica.store().applyState())
+                                    .contains(query.selection().slots())
+                            ? new CountReply.Counted(estimate, replica.newestIndex())
+                            : misrouted(replica, query.selection());
+                },
                 unused -> {});
     }
 

@@ -6,7 +6,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
 import io.aitta.node.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOperation;
@@ -182,16 +182,17 @@ public interface PartitionAccess {
     /**
      * A request for one page of a scan of one partition.
      *
+     * @param selection if the snapshot lacks any of its slots, the response is WRONG_PARTITION
      * @param tag only keys with this hash tag; null: all keys
      * @param after the key after which to continue; null: start at the beginning of the span
      * @param maxRows at least 1
      * @param snapshot names the snapshot of the previous page; empty: take a new snapshot
      * @param relaxed continue with a newer snapshot if that of the previous page is closed
      * @param everything return all rows, as {@link ReplicaStore.View#everything} does; {@code after} is then the {@code next}
-     *     of the previous page, and span, tag and {@code keysOnly} are ignored
+     *     of the previous page, and selection, tag and {@code keysOnly} are ignored
      */
     record ScanQuery(
-            KeySpan span,
+            Selection selection,
             ByteString tag,
             ByteString after,
             int maxRows,
@@ -202,7 +203,7 @@ public interface PartitionAccess {
             boolean everything)
             implements Query {
         public ScanQuery withNewSnapshot() {
-            return new ScanQuery(span, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything);
+            return new ScanQuery(selection, tag, after, maxRows, maxBytes, keysOnly, "", relaxed, everything);
         }
     }
 
@@ -251,6 +252,6 @@ public interface PartitionAccess {
         record Counted(ReplicaStore.Estimate estimate, long index) implements CountReply {}
     }
 
-    /** Estimates the number and the size of the keys in a span. */
-    CompletionStage<CountReply> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos);
+    /** Estimates the number and the size of the selected keys. WRONG_PARTITION if the partition lacks any of the slots. */
+    CompletionStage<CountReply> count(PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos);
 }

@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
@@ -15,7 +16,7 @@ public sealed interface Query permits Query.Keys, ScanQuery, Query.Count, Query.
     /** Values, or read-only Redis commands. All other queries are for {@link BulkReads}. */
     record Keys(List<GetOperation> gets) implements Query {}
 
-    record Count(KeySpan span) implements Query {}
+    record Count(Selection selection) implements Query {}
 
     /**
      * The changes that entries after a log index made in a span.

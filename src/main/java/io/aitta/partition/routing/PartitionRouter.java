@@ -3,7 +3,7 @@ package io.aitta.partition.routing;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.kv.WrongPartition;
 import io.aitta.node.health.Fault;
 import io.aitta.partition.replica.BulkReads;
@@ -183,8 +183,10 @@ public final class PartitionRouter implements PartitionAccess {
     }
 
     @Override
-    public CompletionStage<CountReply> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos) {
-        return bulkRead(partition, new Query.Count(span), level, deadlineNanos).thenApply(CountReply.class::cast);
+    public CompletionStage<CountReply> count(
+            PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos) {
+        return bulkRead(partition, new Query.Count(selection), level, deadlineNanos)
+                .thenApply(CountReply.class::cast);
     }
 
     @Override

@@ -2,8 +2,8 @@ package io.aitta.storage.rocksdb;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
-import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowReader;
+import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.GetOperation;
@@ -112,7 +112,7 @@ public interface ReplicaStore {
         ApplyStateRecord applyState();
 
         /**
-         * Reads keys with their values.
+         * Reads the selected keys with their values, as far as the view has their slots.
          *
          * @param after start after this key; null to start with the span
          * @param wanted keys for which this is false are skipped
@@ -160,27 +160,17 @@ public interface ReplicaStore {
     }
 
     /**
-     * The keys of a span in the buckets of some slots, as far as the replica owns them.
-     *
-     * @param ordered whether to read them in key order. Otherwise they come by bucket and then by key, which is faster
-     */
-    record Selection(KeySpan span, SlotRange slots, boolean ordered) {
-        public static Selection of(KeySpan span) {
-            return new Selection(span, span.slots(), false);
-        }
-
-        public Selection inKeyOrder() {
-            return new Selection(span, slots, true);
-        }
-    }
-
-    /**
      * @param field null: the row is that of the key itself; otherwise it is a field of the key's hash, with the field's
      *     value
      */
     record Row(ByteString key, ByteString field, Value value) {
         public Row(ByteString key, Value value) {
             this(key, null, value);
+        }
+
+        /** The size of the key and the value. */
+        public int bytes() {
+            return key.size() + value.bytes().length;
         }
     }
 

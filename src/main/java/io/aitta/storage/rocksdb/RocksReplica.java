@@ -8,6 +8,7 @@ import io.aitta.kv.Queries;
 import io.aitta.kv.RowBatch;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.RowReader;
+import io.aitta.kv.Selection;
 import io.aitta.kv.SlotRanges;
 import io.aitta.kv.WrongPartition;
 import io.aitta.proto.record.v1.ApplyStateRecord;

@@ -2,8 +2,8 @@ package io.aitta.storage.rocksdb;
 
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowLayout;
+import io.aitta.kv.Selection;
 import io.aitta.proto.record.v1.StoredValue;
-import io.aitta.storage.rocksdb.ReplicaStore.Selection;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -1,48 +1,56 @@
 package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.redis.Cursors.Position;
+import io.aitta.common.NodeId;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class CursorsTest {
-    private static final Position FAR = new Position(4095, ByteString.copyFromUtf8("key"), 0);
+    private static final Position FAR = new Position(255, ByteString.copyFromUtf8("key"), 0);
+    private static final Position RESTARTED = new Position(255, null, 1);
 
-    private final Cursors cursors = new Cursors();
+    private final Map<NodeId, Cursors> nodes = new HashMap<>();
+    private final Cursors cursors = start("n1");
 
     @Test
-    void aCursorLeadsBackToItsPlace() {
-        long cursor = cursors.keep("a", FAR);
-        assertThat(cursor).isPositive();
-        assertThat(cursors.find("a", cursor)).contains(FAR);
-        assertThat(cursors.find("a", cursor)).contains(FAR);
-        assertThat(cursors.find("a", 0)).contains(Position.START);
-        var border = new Position(3, null, 0);
-        assertThat(cursors.find("a", cursors.keep("a", border))).contains(border);
+    void aCursorFitsIntoAJavaScriptNumberAndLeadsBackThroughAnyNode() {
+        // The last two names have the same hash.
+        for (var issuer : List.of(cursors, start("n2"), start("an"), start("c0"))) {
+            for (var position : List.of(FAR, new Position(3, null, 0), new Position(0, ByteString.EMPTY, 2))) {
+                long cursor = issuer.keep("a", position);
+                assertThat(cursor).isStrictlyBetween(0L, 1L << 53);
+                nodes.values().forEach(node -> assertThat(node.find("a", cursor, true))
+                        .isCompletedWithValue(position));
+            }
+        }
+        assertThat(find("a", 0)).isEqualTo(Position.START);
     }
 
     @Test
-    void anUnknownCursorBeginsItsPartitionAgainButNotForEver() {
+    void aLostCursorBeginsItsBucketAgainButNotForEver() {
+        var lost = start("n2");
+        nodes.clear();
         var position = FAR;
-        int restarts = 0;
-        while (true) {
-            long cursor = new Cursors().keep("a", position);
-            var found = cursors.find("a", cursor);
-            if (found.isEmpty()) {
-                break;
-            }
-            restarts++;
-            assertThat(found).contains(new Position(4095, null, restarts));
-            position = found.get().after(ByteString.copyFromUtf8("key"));
+        for (int restarts = 1; restarts <= 15; restarts++) {
+            var found = find("a", lost.keep("a", position));
+            assertThat(found).isEqualTo(new Position(255, null, restarts));
+            position = found.movedTo(255, FAR.after());
         }
-        assertThat(restarts).isEqualTo(15);
+        long last = lost.keep("a", position);
+        assertThatThrownBy(() -> find("a", last)).hasMessageContaining("invalid cursor");
     }
 
     @Test
     void aCursorOfOneTableSaysNothingAboutAnother() {
-        long cursor = cursors.keep("a", FAR);
-        assertThat(cursors.find("b", cursor)).contains(new Position(4095, null, 1));
+        assertThat(find("b", cursors.keep("a", FAR))).isEqualTo(RESTARTED);
     }
 
     @Test
@@ -51,11 +59,20 @@ class CursorsTest {
         for (int i = 0; i < 10_000; i++) {
             cursors.keep("a", FAR);
         }
-        assertThat(cursors.find("a", first)).contains(new Position(4095, null, 1));
+        assertThat(find("a", first)).isEqualTo(RESTARTED);
     }
 
-    @Test
-    void garbageIsRejectedOrBeginsAPartition() {
-        assertThat(cursors.find("a", 1L << 20)).isEmpty();
+    private Position find(String scope, long cursor) {
+        return cursors.find(scope, cursor, true).join();
+    }
+
+    private Cursors start(String name) {
+        return nodes.computeIfAbsent(
+                new NodeId(name),
+                self -> new Cursors(
+                        self,
+                        () -> List.copyOf(nodes.keySet()),
+                        (node, cursor) -> CompletableFuture.completedFuture(
+                                Optional.of(nodes.get(node).keptFor(cursor)))));
     }
 }

@@ -17,6 +17,7 @@ import io.aitta.node.metrics.Tracing;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.proto.v1.Topology;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.Props;
@@ -51,6 +52,7 @@ final class OpenRedisServer implements AutoCloseable {
                                 partitions,
                                 new FakeChanges(),
                                 broadcaster,
+                                new Cursors(new NodeId("n1"), List::of, null),
                                 null,
                                 new Routing(topology),
                                 new AdmissionControl(LIMITS),

@@ -184,6 +184,7 @@ class RedisWriteLimitsTest {
                                                 : method.invoke(open.partitions, arguments)),
                                 new FakeChanges(),
                                 open.broadcaster,
+                                new Cursors(new NodeId("n1"), List::of, null),
                                 null,
                                 new Routing(open.topology),
                                 new AdmissionControl(OpenRedisServer.LIMITS),

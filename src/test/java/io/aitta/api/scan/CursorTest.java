@@ -9,6 +9,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.KeyRange;
 import net.jqwik.api.Assume;
@@ -20,12 +21,13 @@ import net.jqwik.api.constraints.Size;
 class CursorTest {
     private static final TableRoutes TABLE = new RoutingTable(FakeTopology.of(3, "default", 16)).table("default");
     private static final ResolvedRange PART = part("");
+    private static final SlotRange SLOTS = SlotRange.ofBuckets(3, 200);
 
     @Property
     void a_cursor_leads_where_it_was_made(@ForAll @IntRange(max = 15) int partition, @ForAll byte[] after) {
-        var cursor = new Cursor(partition, ByteString.copyFrom(after), "n1/12345");
+        var cursor = new Cursor(SLOTS, ByteString.copyFrom(after), partition, "n1/12345");
         assertThat(Cursor.decode(cursor.encode(TABLE, PART), TABLE, PART)).isEqualTo(cursor);
-        var beginning = new Cursor(partition, null, "");
+        var beginning = new Cursor(SLOTS, null, partition, "");
         assertThat(Cursor.decode(beginning.encode(TABLE, PART), TABLE, PART)).isEqualTo(beginning);
     }
 
@@ -37,7 +39,7 @@ class CursorTest {
     @Property
     void a_cursor_that_was_changed_is_rejected(
             @ForAll @Size(max = 40) byte[] after, @ForAll int position, @ForAll byte other) {
-        byte[] bytes = new Cursor(3, ByteString.copyFrom(after), "n1/12345")
+        byte[] bytes = new Cursor(SLOTS, ByteString.copyFrom(after), 3, "n1/12345")
                 .encode(TABLE, PART)
                 .toByteArray();
         int at = Math.floorMod(position, bytes.length);
@@ -48,22 +50,24 @@ class CursorTest {
 
     @Property
     void a_cursor_that_was_cut_off_is_rejected(@ForAll @Size(max = 40) byte[] after, @ForAll int length) {
-        byte[] bytes = new Cursor(3, ByteString.copyFrom(after), "n1/12345")
+        byte[] bytes = new Cursor(SLOTS, ByteString.copyFrom(after), 3, "n1/12345")
                 .encode(TABLE, PART)
                 .toByteArray();
         rejects(java.util.Arrays.copyOf(bytes, Math.floorMod(length, bytes.length)), PART);
     }
 
     @Property(tries = 50)
-    void a_cursor_of_another_range_table_or_partition_is_rejected(@ForAll @IntRange(min = 16) int beyond) {
-        var cursor = new Cursor(3, ByteString.copyFromUtf8("k"), "n1/1");
+    void a_cursor_of_another_range_table_or_partition_is_rejected(@ForAll @IntRange(min = 256) int beyond) {
+        var cursor = new Cursor(SLOTS, ByteString.copyFromUtf8("k"), 3, "n1/1");
         rejects(cursor.encode(TABLE, PART).toByteArray(), part("k"));
+        rejects(cursor.encode(TABLE, PART).toByteArray(), PART.inKeyOrder());
+        rejects(Cursor.at(SLOTS, null).encode(TABLE, part("{t}")).toByteArray(), part("{t}"));
         rejects(cursor.encode(table("test", 2), PART).toByteArray(), PART);
         rejects(cursor.encode(table("another cluster", 1), PART).toByteArray(), PART);
-        rejects(new Cursor(beyond, null, "").encode(TABLE, PART).toByteArray(), PART);
-        rejects(new Cursor(-beyond, null, "").encode(TABLE, PART).toByteArray(), PART);
+        rejects(new Cursor(SLOTS, null, beyond, "").encode(TABLE, PART).toByteArray(), PART);
+        rejects(new Cursor(SLOTS, null, -beyond, "").encode(TABLE, PART).toByteArray(), PART);
         rejects(
-                new Cursor(3, ByteString.copyFromUtf8("a"), "")
+                new Cursor(SLOTS, ByteString.copyFromUtf8("a"), 3, "")
                         .encode(TABLE, part("k"))
                         .toByteArray(),
                 part("k"));

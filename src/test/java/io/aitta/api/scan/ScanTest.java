@@ -82,6 +82,19 @@ class ScanTest {
     }
 
     @Test
+    void an_ordered_stream_merges_the_partitions_into_small_pages_and_keeps_no_snapshot() {
+        var keys = put("k", 60);
+        keys.forEach(key -> scans.put(key, new Value(new byte[key.endsWith("7") ? 10 : 50_000], 1, 0)));
+        var seen = new ArrayList<String>();
+        kv.scan(whole().setOrdered(true).build()).forEachRemaining(page -> {
+            assertThat(page.getSerializedSize()).isLessThan((128 << 10) + 51_000);
+            page.getEntriesList().forEach(entry -> seen.add(entry.getKey().toStringUtf8()));
+        });
+        assertThat(seen).containsExactlyElementsOf(keys);
+        assertThat(scans.snapshots).isEmpty();
+    }
+
+    @Test
     void a_limit_is_kept_over_all_pages_of_a_stream() {
         put("k", 100);
         assertThat(stream(whole().setLimit(33).build())).hasSize(33);
@@ -257,7 +270,7 @@ class ScanTest {
         client.request(1_000);
         Eventually.holds(() -> assertThat(client.failure).isNotNull());
         closed.get(10, TimeUnit.SECONDS);
-        assertThat(scans.snapshots).isEmpty();
+        Eventually.holds(() -> assertThat(scans.snapshots).isEmpty());
     }
 
     @Test

@@ -25,14 +25,15 @@ class RangeCommandsTest extends SingleNodeFixture {
     void scanPrintsALineForEachKey() {
         restartVersions();
         shell.run("mset", "a", "1", "b\t", "x\ny", "c", "");
-        shell.run("scan").prints("a\t1\nb\\t\tx\\ny\nc\t\n");
+        shell.run("scan", "--ordered").prints("a\t1\nb\\t\tx\\ny\nc\t\n");
         shell.run("scan", "--prefix", "b").prints("b\\t\tx\\ny\n");
-        shell.run("scan", "--keys-only").prints("a\nb\\t\nc\n");
-        shell.run("scan", "--hex", "--limit", "1").prints("a\t31\n");
+        shell.run("scan", "--ordered", "--keys-only").prints("a\nb\\t\nc\n");
+        shell.run("scan", "--ordered", "--hex", "--limit", "1").prints("a\t31\n");
         shell.run("scan", "--prefix", "z").prints("");
-        shell.run("-o", "json", "scan", "--limit", "1")
+        shell.run("-o", "json", "scan", "--ordered", "--limit", "1")
                 .prints("{\"key\":\"a\",\"value\":\"1\",\"encoding\":\"utf-8\",\"version\":1}\n");
-        shell.run("-o", "json", "scan", "--limit", "1", "--keys-only").prints("{\"key\":\"a\",\"version\":1}\n");
+        shell.run("-o", "json", "scan", "--ordered", "--limit", "1", "--keys-only")
+                .prints("{\"key\":\"a\",\"version\":1}\n");
     }
 
     @Test
@@ -63,7 +64,7 @@ class RangeCommandsTest extends SingleNodeFixture {
         List<String> more = List.of();
         int pages = 0;
         while (pages < 10) {
-            var words = new ArrayList<>(List.of("scan", "--page", "--keys-only", "--limit", "10"));
+            var words = new ArrayList<>(List.of("scan", "--ordered", "--page", "--keys-only", "--limit", "10"));
             words.addAll(more);
             var page = shell.run(words.toArray(String[]::new));
             assertThat(page.status()).isZero();
@@ -77,14 +78,14 @@ class RangeCommandsTest extends SingleNodeFixture {
         }
         assertThat(pages).isEqualTo(3);
         assertThat(keys).hasSize(25).doesNotHaveDuplicates();
-        assertThat(shell.run("-o", "json", "scan", "--page", "--limit", "2")
+        assertThat(shell.run("-o", "json", "scan", "--ordered", "--page", "--limit", "2")
                         .out()
                         .lines())
                 .hasSize(3)
                 .last()
                 .asString()
                 .startsWith("{\"cursor\":\"");
-        assertThat(shell.run("-o", "json", "scan", "--page").out())
+        assertThat(shell.run("-o", "json", "scan", "--ordered", "--page").out())
                 .contains("k00")
                 .contains("{\"cursor\":");
     }

@@ -91,12 +91,11 @@ public final class AittaDb extends DB {
         }
     }
 
-    /** Records are in key order only within one partition. */
     @Override
     public Status scan(
             String kind, String from, int count, Set<String> fields, Vector<HashMap<String, ByteIterator>> result) {
         var range = KeyRange.ofPrefix(key(kind, "")).withBounds(key(kind, from), ByteString.EMPTY);
-        try (var entries = table.scan(range, ScanOptions.DEFAULT.limit(count))) {
+        try (var entries = table.scan(range, ScanOptions.DEFAULT.ordered().limit(count))) {
             while (entries.hasNext()) {
                 ScanEntry entry = entries.next();
                 result.add(decode(entry.value().bytes(), fields));

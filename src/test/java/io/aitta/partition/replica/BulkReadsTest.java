@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Selection;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -119,7 +120,8 @@ class BulkReadsTest {
         for (var key : List.of("a", "b{t}", "c{u}", "{t}d", "{t")) {
             set(key, "1");
         }
-        var tagged = page(new ScanQuery(KeySpan.ALL, utf8("t"), null, 10, 1_000, true, "", false, false));
+        var tagged = page(new ScanQuery(
+                Selection.of(KeySpan.ALL).inKeyOrder(), utf8("t"), null, 10, 1_000, true, "", false, false));
         assertThat(keys(tagged)).containsExactly("b{t}", "{t}d");
         assertThat(tagged.rows().rows().get(0).value().bytes()).isEmpty();
         assertThat(keys(page(query(new KeySpan(utf8("b"), utf8("d")), null, 10, "", false))))
@@ -222,7 +224,7 @@ class BulkReadsTest {
     @ValueSource(booleans = {true, false})
     void aPrimaryThatIsDeposedWhileItTakesTheSnapshotForwardsTheScan(boolean isLeasedAtFirst) {
         set("a", "1");
-        before("view", () -> replica.publish(Statuses.secondaryOf(Statuses.N2, 1)));
+        before("cachingView", () -> replica.publish(Statuses.secondaryOf(Statuses.N2, 1)));
         if (!isLeasedAtFirst) {
             // The replica's actor starts the scan instead of the calling thread.
             replica.publish(Statuses.primary(N1, 1, System.nanoTime() - 1));
@@ -318,7 +320,8 @@ class BulkReadsTest {
     }
 
     private static ScanQuery query(KeySpan span, ByteString after, int maxRows, String snapshot, boolean relaxed) {
-        return new ScanQuery(span, null, after, maxRows, 1_000_000, false, snapshot, relaxed, false);
+        return new ScanQuery(
+                Selection.of(span).inKeyOrder(), null, after, maxRows, 1_000_000, false, snapshot, relaxed, false);
     }
 
     private ScanReply.Page page(ScanQuery query) {
@@ -330,7 +333,8 @@ class BulkReadsTest {
     }
 
     private CountReply count(ReadLevel level) {
-        return join(router.count(PARTITION, KeySpan.ALL, level, System.nanoTime() + TimeUnit.SECONDS.toNanos(20)));
+        return join(router.count(
+                PARTITION, Selection.of(KeySpan.ALL), level, System.nanoTime() + TimeUnit.SECONDS.toNanos(20)));
     }
 
     private static List<String> keys(ScanReply.Page page) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.RowReader;
+import io.aitta.kv.Selection;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Selection;
 import io.aitta.partition.replica.OpenScans.Snapshot;
 import io.aitta.partition.replica.OpenScans.Taken;
 import io.aitta.proto.record.v1.ApplyStateRecord;
@@ -138,7 +139,7 @@ class OpenScansTest {
 
         @Override
         public ReplicaStore.Page scan(
-                ReplicaStore.Selection selection,
+                Selection selection,
                 ByteString after,
                 Predicate<ByteString> wanted,
                 int maxRows,

@@ -10,6 +10,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.kv.Selection;
 import io.aitta.node.health.LiveHealth;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -113,7 +114,8 @@ class ScanBetweenNodesTest {
         assertThat(rest.index()).isEqualTo(first.index());
         assertThat(rest.rows().next()).isNull();
         assertThat(keys(page(query))).as("the last page once more").containsExactly("b{t}", "c");
-        var tagged = new ScanQuery(KeySpan.ALL, utf8("t"), null, 10, 1_000, true, "", false, false);
+        var tagged = new ScanQuery(
+                Selection.of(KeySpan.ALL).inKeyOrder(), utf8("t"), null, 10, 1_000, true, "", false, false);
         assertThat(keys(page(tagged))).containsExactly("b{t}");
     }
 
@@ -156,7 +158,7 @@ class ScanBetweenNodesTest {
         set("a", "1");
         set("b", "1");
         var counted = (CountReply.Counted)
-                join(router.count(PARTITION, KeySpan.ofPrefix(utf8("b")), ReadLevel.STRONG, deadline()));
+                join(router.count(PARTITION, Selection.of(KeySpan.ofPrefix(utf8("b"))), ReadLevel.STRONG, deadline()));
         assertThat(counted.estimate().keys()).isEqualTo(1);
     }
 
@@ -167,7 +169,16 @@ class ScanBetweenNodesTest {
     }
 
     private static ScanQuery query(ByteString after, int maxRows, String snapshot) {
-        return new ScanQuery(KeySpan.ALL, null, after, maxRows, Integer.MAX_VALUE, false, snapshot, false, false);
+        return new ScanQuery(
+                Selection.of(KeySpan.ALL).inKeyOrder(),
+                null,
+                after,
+                maxRows,
+                Integer.MAX_VALUE,
+                false,
+                snapshot,
+                false,
+                false);
     }
 
     private static ScanReply.Page page(ScanQuery query) {

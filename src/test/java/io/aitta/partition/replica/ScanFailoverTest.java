@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.ScanQuery;
 import io.aitta.partition.replica.PartitionAccess.ScanReply;
@@ -60,7 +61,7 @@ class ScanFailoverTest extends LiveGroup {
     }
 
     private static void assertScans(LiveNode node) {
-        var all = new ScanQuery(KeySpan.ALL, null, null, 10, 1_000, false, "", false, false);
+        var all = new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 10, 1_000, false, "", false, false);
         for (var level : List.of(ReadLevel.STRONG, ReadLevel.EVENTUAL, new ReadLevel.Session(1))) {
             var response = node.router.scan(P, all, level, System.nanoTime() + TimeUnit.SECONDS.toNanos(20));
             assertThat(response.toCompletableFuture().join())

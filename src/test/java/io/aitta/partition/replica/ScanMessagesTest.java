@@ -7,6 +7,7 @@ import com.typesafe.config.ConfigFactory;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
@@ -48,9 +49,9 @@ class ScanMessagesTest {
         var requester = KIT.<Replica.Response>createTestProbe().getRef();
         var span = new KeySpan(utf8("a"), ByteString.EMPTY);
         for (Query query : List.of(
-                new ScanQuery(span, null, utf8("b"), 7, 8, true, "n1/9", true, true),
+                new ScanQuery(Selection.of(span).inKeyOrder(), null, utf8("b"), 7, 8, true, "n1/9", true, true),
                 new Query.Changes(5, span, 6, true),
-                new Query.Count(span),
+                new Query.Count(Selection.of(span)),
                 new Query.Release("n1/3"))) {
             var read = new Replica.Read(new ReadLevel.Live(4), 0, 0, requester, 1, 2, 3, query);
             var back = KIT.serializationTestKit().verifySerialization(read, false);

@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
-import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.proto.record.v1.GetOperation;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
@@ -52,7 +52,8 @@ public abstract class UnaskedPartitions implements PartitionAccess {
     }
 
     @Override
-    public CompletionStage<CountReply> count(PartitionId partition, KeySpan span, ReadLevel level, long deadlineNanos) {
+    public CompletionStage<CountReply> count(
+            PartitionId partition, Selection selection, ReadLevel level, long deadlineNanos) {
         throw unexpected("counts");
     }
 }

@@ -13,6 +13,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Round;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
 import io.aitta.node.health.ClusterHealth.NodeState;
 import io.aitta.node.health.FakeHealth;
 import io.aitta.partition.replica.FakePlacements;
@@ -563,8 +564,10 @@ class PartitionRouterTest {
     void aScanWhoseNodeIsLostExpiresOrContinuesElsewhereIfItIsRelaxed() {
         placements.primary = Optional.of(N3);
         long deadline = System.nanoTime() + LONG.toNanos();
-        var strict = new ScanQuery(KeySpan.ALL, null, null, 1, 1, false, "n2/7", false, false);
-        var relaxed = new ScanQuery(KeySpan.ALL, null, null, 1, 1, false, "n2/8", true, false);
+        var strict =
+                new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 1, 1, false, "n2/7", false, false);
+        var relaxed =
+                new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 1, 1, false, "n2/8", true, false);
         var response = router.scan(PARTITION, strict, ReadLevel.STRONG, deadline);
         router.scan(PARTITION, relaxed, ReadLevel.STRONG, deadline);
         remote.get(N2).receiveSeveralMessages(2, LONG);
@@ -586,7 +589,7 @@ class PartitionRouterTest {
         }
         router.scan(
                 PARTITION,
-                new ScanQuery(KeySpan.ALL, null, null, 1, 1, false, "", false, false),
+                new ScanQuery(Selection.of(KeySpan.ALL).inKeyOrder(), null, null, 1, 1, false, "", false, false),
                 ReadLevel.STRONG,
                 deadline);
         remote.get(N2).receiveSeveralMessages(1_001, LONG);

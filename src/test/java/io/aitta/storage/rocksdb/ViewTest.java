@@ -12,7 +12,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
-import io.aitta.storage.rocksdb.ReplicaStore.Selection;
+import io.aitta.kv.Selection;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

@@ -28,7 +28,7 @@ public interface BenchStore {
     CompletionStage<Boolean> setIfVersion(ByteString key, ByteString value, long version);
 
     /**
-     * Reads entries in the order of their partition, starting at a key.
+     * Reads entries in key order, starting at a key.
      *
      * @return the number of entries that were read
      */
@@ -66,7 +66,7 @@ public interface BenchStore {
              * Reads further pages until the limit is reached. A page may have fewer entries than requested, or none.
              */
             private CompletionStage<Integer> scan(KeyRange range, int limit, ByteString cursor, int before) {
-                var options = ScanOptions.DEFAULT.limit(limit - before);
+                var options = ScanOptions.DEFAULT.ordered().limit(limit - before);
                 return table.scanPage(range, options, cursor).thenCompose(page -> {
                     int entries = before + page.entries().size();
                     return page.isLast() || entries >= limit

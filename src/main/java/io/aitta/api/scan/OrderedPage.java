@@ -1,0 +1,99 @@
+package io.aitta.api.scan;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySpan;
+import io.aitta.storage.rocksdb.ReplicaStore.Page;
+import io.aitta.storage.rocksdb.ReplicaStore.Row;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.ConcurrentSkipListMap;
+
+/**
+ * Merges a page of each partition into one page in key order. It ends where the first of them was cut off, because that
+ * partition may have the next key. Between calls it never holds more than one page. Thread-safe.
+ */
+final class OrderedPage {
+    private static final Comparator<ByteString> ORDER = ByteString.unsignedLexicographicalComparator();
+    private static final int SPARE_ROWS = 4;
+    private static final int SPARE_BYTES = 4 << 10;
+
+    private final int maxRows;
+    private final int maxBytes;
+    private final Reservation memory;
+
+    /** Cleared by any thread if the client is gone. */
+    private final ConcurrentSkipListMap<ByteString, Row> rows = new ConcurrentSkipListMap<>(ORDER);
+
+    /** The last key that the page covers; null while no partition has more. */
+    private ByteString last;
+
+    private long bytes;
+    private long chargedBytes;
+
+    OrderedPage(int maxRows, int maxBytes, Reservation memory) {
+        this.maxRows = maxRows;
+        this.maxBytes = maxBytes;
+        this.memory = memory;
+    }
+
+    /** How many rows to ask a partition for: more than its share, so that it rarely ends the page early. */
+    int rowsFrom(SlotRange slots) {
+        return shareOf(maxRows, SPARE_ROWS, slots);
+    }
+
+    int bytesFrom(SlotRange slots) {
+        return shareOf(maxBytes, SPARE_BYTES, slots);
+    }
+
+    private static int shareOf(int total, int spare, SlotRange slots) {
+        return (int) Math.min(total, 1.5 * total * (slots.last() - slots.first() + 1) / KeyHash.SLOTS + spare);
+    }
+
+    /** The part of a span that can still be on the page. */
+    synchronized KeySpan narrow(KeySpan span) {
+        return last == null
+                ? span
+                : new KeySpan(span.from(), KeySpan.ofKey(last).to());
+    }
+
+    synchronized void add(Page page) {
+        if (page.next() != null && !isBeyond(page.next())) {
+            last = page.next();
+        }
+        for (Row row : page.rows()) {
+            rows.put(row.key(), row);
+            bytes += row.bytes();
+        }
+        for (Row row : rows.descendingMap().values()) {
+            if (!isBeyond(row.key())) {
+                if (rows.size() <= maxRows && bytes - row.bytes() < maxBytes) {
+                    break;
+                }
+                last = rows.lowerKey(row.key());
+            }
+            rows.remove(row.key());
+            bytes -= row.bytes();
+        }
+        charge(bytes + (long) rows.size() * ScanService.ENTRY_OVERHEAD_BYTES);
+        memory.onRelease(rows::clear);
+    }
+
+    private boolean isBeyond(ByteString key) {
+        return last != null && ORDER.compare(key, last) > 0;
+    }
+
+    synchronized Page finish() {
+        var page = new Page(List.copyOf(rows.values()), last);
+        rows.clear();
+        charge(0);
+        return page;
+    }
+
+    private void charge(long total) {
+        memory.require(total - chargedBytes);
+        chargedBytes = total;
+    }
+}

@@ -1,0 +1,158 @@
+package io.aitta.api.scan;
+
+import com.google.common.collect.Lists;
+import io.aitta.api.ApiException;
+import io.aitta.api.Routing;
+import io.aitta.api.RoutingTable;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.keys.ReadFreshness;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
+import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.PartitionAccess.BulkReply;
+import io.aitta.partition.replica.PartitionAccess.CountReply;
+import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.PartitionAccess.ScanReply;
+import io.aitta.proto.v1.CountResponse;
+import io.aitta.proto.v1.Position;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * Sends the queries of one scan or count to whichever partitions own their slots. Each query names its slots, and a
+ * replica serves exactly those or none. So a split causes neither a gap nor a duplicate, whether this node or the replica
+ * learns of it first. Stages fail with an {@link ApiException}. Thread-safe.
+ */
+public final class SlotReader {
+    /** The queries in flight for one request. Each takes one of a node's limited snapshots. */
+    private static final int PARALLELISM = 4;
+
+    /** Some slots, and the partition that is expected to own them. */
+    record Share(int partition, SlotRange slots) {}
+
+    /** Sends a query and processes its reply. The result is false if the query was misrouted. */
+    interface Attempt extends Function<Share, CompletionStage<Boolean>> {}
+
+    private final PartitionAccess partitions;
+    private final Routing routing;
+    private final ReadFreshness freshness;
+    private final Map<Integer, Long> indexes = new ConcurrentSkipListMap<>();
+    private volatile TableRoutes table;
+
+    public SlotReader(PartitionAccess partitions, Routing routing, TableRoutes table, ReadFreshness freshness) {
+        this.partitions = partitions;
+        this.routing = routing;
+        this.table = table;
+        this.freshness = freshness;
+    }
+
+    TableRoutes table() {
+        return table;
+    }
+
+    /** The owner of the first of these slots, with those of them that it owns. */
+    Share firstShareOf(SlotRange slots) {
+        var routes = table;
+        int owner = routes.idOfSlot(slots.first()).partition();
+        return new Share(owner, slots.intersection(routes.slotsOf(owner)).orElseThrow());
+    }
+
+    /** Continues with newer routes, after a misrouted query. */
+    <T> CompletionStage<T> redirect(long deadlineNanos, Supplier<CompletionStage<T>> retry) {
+        return routing.refresh(table, deadlineNanos).thenCompose(newer -> {
+            synchronized (this) {
+                table = newer.partitions() > table.partitions() ? newer : table;
+            }
+            return retry.get();
+        });
+    }
+
+    /** Makes attempts, several at a time, until exactly one has succeeded for each of the slots. */
+    CompletionStage<Void> forEach(SlotRange slots, long deadlineNanos, Attempt attempt) {
+        var routes = table;
+        var owned = routes.partitionsIn(slots).mapToObj(routes::slotsOf).toList();
+        return CompletableFuture.allOf(Lists.partition(owned, (owned.size() - 1) / PARALLELISM + 1).stream()
+                .map(lane -> new SlotRange(
+                        lane.get(0).first(), lane.get(lane.size() - 1).last()))
+                .map(lane -> walk(lane.intersection(slots).orElseThrow(), deadlineNanos, attempt))
+                .map(CompletionStage::toCompletableFuture)
+                .toArray(CompletableFuture[]::new));
+    }
+
+    private CompletionStage<Void> walk(SlotRange slots, long deadlineNanos, Attempt attempt) {
+        var share = firstShareOf(slots);
+        return attempt.apply(share).thenCompose(isServed -> {
+            if (!isServed) {
+                return redirect(deadlineNanos, () -> walk(slots, deadlineNanos, attempt));
+            }
+            return share.slots.equals(slots)
+                    ? CompletableFuture.completedFuture(null)
+                    : walk(new SlotRange(share.slots.last() + 1, slots.last()), deadlineNanos, attempt);
+        });
+    }
+
+    /** @return null if the query was misrouted */
+    CompletionStage<ScanReply.Page> scan(int partition, ScanQuery query, long deadlineNanos) {
+        return partitions
+                .scan(table.id(partition), query, freshness.in(table).of(partition), deadlineNanos)
+                .thenApply(reply -> {
+                    if (isServed(reply) && reply instanceof ScanReply.Page page) {
+                        indexes.merge(partition, page.index(), Math::max);
+                        return page;
+                    }
+                    return null;
+                });
+    }
+
+    /** Adds up the estimates of all partitions. The response has no header. */
+    public CompletionStage<CountResponse.Builder> count(KeySpan span, long deadlineNanos) {
+        var total = CountResponse.newBuilder().setExact(true);
+        Attempt count = share -> partitions
+                .count(
+                        table.id(share.partition),
+                        new Selection(span, share.slots, false),
+                        freshness.in(table).of(share.partition),
+                        deadlineNanos)
+                .thenApply(reply -> {
+                    if (reply instanceof CountReply.Counted counted) {
+                        add(counted, share.partition, total);
+                    }
+                    return isServed(reply);
+                });
+        return forEach(span.slots(), deadlineNanos, count).thenApply(done -> total);
+    }
+
+    private synchronized void add(CountReply.Counted counted, int partition, CountResponse.Builder total) {
+        indexes.merge(partition, counted.index(), Math::max);
+        total.setKeys(total.getKeys() + counted.estimate().keys())
+                .setBytes(total.getBytes() + counted.estimate().bytes())
+                .setExact(total.getExact() && counted.estimate().exact());
+    }
+
+    private static boolean isServed(BulkReply reply) {
+        if (reply instanceof Rejection rejection && !Routing.isMisrouted(reply)) {
+            throw ApiException.of(rejection);
+        }
+        return !Routing.isMisrouted(reply);
+    }
+
+    void release(int partition, String snapshot) {
+        if (!snapshot.isEmpty() && partition < table.partitions()) {
+            partitions.release(table.id(partition), snapshot);
+        }
+    }
+
+    /** The log indexes at which partitions were read since the last call. */
+    List<Position> takePositions() {
+        return indexes.keySet().stream()
+                .map(partition -> RoutingTable.position(table.id(partition), indexes.remove(partition)))
+                .toList();
+    }
+}

@@ -1,0 +1,164 @@
+package io.aitta.api.scan;
+
+import com.google.protobuf.ByteString;
+import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.scan.SlotReader.Share;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.KeySpan;
+import io.aitta.kv.Selection;
+import io.aitta.partition.replica.PartitionAccess.ScanQuery;
+import io.aitta.partition.replica.PartitionAccess.ScanReply;
+import io.aitta.proto.v1.ScanRequest;
+import io.aitta.storage.rocksdb.ReplicaStore.Row;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/**
+ * A scan in progress, for every API. It goes through the buckets in order, and through each by key, so its position
+ * means the same after a split. It reads a partition from one snapshot, with all slots that it had at that time.
+ *
+ * <p>An ordered scan of several partitions needs all of them for each page ({@link OrderedPage}). It keeps no snapshots,
+ * because one such scan could take all that a node allows.
+ *
+ * <p>One read at a time. Any thread may call {@link #releaseSnapshots}.
+ */
+public final class TableScan {
+    private final SlotReader reader;
+    private final ResolvedRange range;
+    private final ScanRequest options;
+    private final Reservation memory;
+
+    /** Null after the end. */
+    private volatile Cursor cursor;
+
+    private boolean releasesSnapshots;
+
+    /** @param options only its flags count */
+    TableScan(SlotReader reader, ResolvedRange range, ScanRequest options, Cursor cursor, Reservation memory) {
+        this.reader = reader;
+        this.range = range;
+        this.options = options;
+        this.cursor = cursor;
+        this.memory = memory;
+    }
+
+    /**
+     * A scan without values that keeps no snapshot between reads.
+     *
+     * @param after a key of the bucket; null to start at its beginning
+     */
+    public static TableScan ofKeys(SlotReader reader, KeySpan span, int bucket, ByteString after) {
+        var range = new ResolvedRange(span, null, span.slots(), 0);
+        var from = range.slots()
+                .intersection(SlotRange.ofBuckets(bucket, KeyHash.BUCKETS - 1))
+                .map(slots -> Cursor.at(slots, after));
+        var options = ScanRequest.newBuilder().setKeysOnly(true).build();
+        var scan = new TableScan(reader, range, options, from.orElse(null), Reservation.NONE);
+        scan.releaseSnapshots();
+        return scan;
+    }
+
+    public boolean hasEnded() {
+        return cursor == null;
+    }
+
+    /** Where the next read begins; null after the end. */
+    public Cursor cursor() {
+        return cursor;
+    }
+
+    /** The next rows, which may be none even if more follow. A read that fails leaves the position as it was. */
+    public CompletionStage<List<Row>> read(int maxRows, int maxBytes, long deadlineNanos) {
+        Supplier<CompletionStage<List<Row>>> retry = () -> read(maxRows, maxBytes, deadlineNanos);
+        var from = cursor;
+        var rest = new SlotRange(from.slots().first(), range.slots().last());
+        var share = from.snapshot().isEmpty() ? reader.firstShareOf(rest) : new Share(from.partition(), from.slots());
+        if (share.partition() >= reader.table().partitions()) {
+            // The cursor is from a node that knew of a split.
+            return reader.redirect(deadlineNanos, retry);
+        }
+        if (options.getOrdered() && !share.slots().equals(rest)) {
+            return merge(from.after(), maxRows, maxBytes, deadlineNanos);
+        }
+        var query = query(range.span(), share, from, maxRows, maxBytes);
+        return reader.scan(share.partition(), query, deadlineNanos).thenCompose(page -> {
+            if (page == null) {
+                // A snapshot always has its slots, so there was none, or a relaxed scan has lost it.
+                moveTo(Cursor.at(rest, from.after()));
+                return share.equals(reader.firstShareOf(rest)) ? reader.redirect(deadlineNanos, retry) : retry.get();
+            }
+            moveTo(after(page, share));
+            return CompletableFuture.completedFuture(page.rows().rows());
+        });
+    }
+
+    private Cursor after(ScanReply.Page page, Share share) {
+        var key = page.rows().next();
+        int last = share.slots().last();
+        if (key == null) {
+            return last == range.slots().last()
+                    ? null
+                    : Cursor.at(new SlotRange(last + 1, range.slots().last()), null);
+        }
+        int reached = options.getOrdered() ? 0 : KeyHash.bucketOf(key.toByteArray()) * KeyHash.SLOTS_PER_BUCKET;
+        return new Cursor(
+                new SlotRange(Math.max(share.slots().first(), reached), last), key, share.partition(), page.snapshot());
+    }
+
+    private CompletionStage<List<Row>> merge(ByteString after, int maxRows, int maxBytes, long deadlineNanos) {
+        var from = Cursor.at(range.slots(), after);
+        var merged = new OrderedPage(maxRows, maxBytes, memory);
+        SlotReader.Attempt attempt = share -> {
+            var query = query(
+                    merged.narrow(range.span()),
+                    share,
+                    from,
+                    merged.rowsFrom(share.slots()),
+                    merged.bytesFrom(share.slots()));
+            return reader.scan(share.partition(), query, deadlineNanos).thenApply(page -> {
+                if (page != null) {
+                    reader.release(share.partition(), page.snapshot());
+                    merged.add(page.rows());
+                }
+                return page != null;
+            });
+        };
+        return reader.forEach(range.slots(), deadlineNanos, attempt).thenApply(done -> {
+            var page = merged.finish();
+            moveTo(page.next() == null ? null : Cursor.at(range.slots(), page.next()));
+            return page.rows();
+        });
+    }
+
+    private ScanQuery query(KeySpan span, Share share, Cursor from, int maxRows, int maxBytes) {
+        var selection = new Selection(span, share.slots(), options.getOrdered());
+        return new ScanQuery(
+                selection,
+                range.tag(),
+                from.after(),
+                maxRows,
+                maxBytes,
+                options.getKeysOnly(),
+                from.snapshot(),
+                options.getRelaxed(),
+                false);
+    }
+
+    /** Releases the snapshot, and that of each read that completes later. */
+    synchronized void releaseSnapshots() {
+        releasesSnapshots = true;
+        moveTo(cursor);
+    }
+
+    private synchronized void moveTo(Cursor next) {
+        if (releasesSnapshots && next != null) {
+            reader.release(next.partition(), next.snapshot());
+            cursor = Cursor.at(next.slots(), next.after());
+        } else {
+            cursor = next;
+        }
+    }
+}

@@ -57,6 +57,7 @@ public final class Elements {
     /** Whether the stored content of the key, if any, is to be discarded. */
     private boolean isCleared;
 
+    private boolean isReplacement;
     private boolean isChanged;
 
     /** @param header null to begin without rows */
@@ -99,7 +100,7 @@ public final class Elements {
     /** An empty collection that, when saved, replaces whatever the key holds. */
     public static Elements replace(KeySpace keys, ByteString key, ValueType type, long timeToLiveMillis) {
         var elements = new Elements(keys, key, type, null, timeToLiveMillis, false);
-        elements.isChanged = true;
+        elements.isReplacement = true;
         return elements;
     }
 
@@ -167,7 +168,7 @@ public final class Elements {
         return (to == null || ORDER.compare(from, to) < 0)
                 && rows.visit(
                         rowKey(from),
-                        to == null ? end() : rowKey(to),
+                        to == null ? afterPrefix(prefix) : rowKey(to),
                         reverse,
                         (rowKey, row) -> visitor.test(suffix(rowKey, prefix.length), valueIn(row)));
     }
@@ -251,19 +252,22 @@ public final class Elements {
 
     /** Deletes all rows, at a cost that is bounded. */
     public void clear() {
-        writes.deleteRange(prefix, end());
+        writes.deleteRange(prefix, afterPrefix(prefix));
         size = 0;
         isCleared = true;
         isChanged = true;
     }
 
     /**
-     * Logs the writes, if there are any, and deletes the key if no rows remain. The handle must not be used afterwards.
+     * Logs the writes, if there are any, and deletes the key if no rows remain. Call it once, after the last write.
      *
      * @param event the name of the Redis keyspace event, such as {@code lpush}
      */
     public void save(String event) {
         if (!isChanged) {
+            if (isReplacement) {
+                keys.delete(key);
+            }
             return;
         }
         var change = Change.newBuilder().setKey(key).setType(type).setEvent(event);
@@ -301,8 +305,8 @@ public final class Elements {
         return rowKey;
     }
 
-    /** The first row key that is after all those with the prefix. */
-    private byte[] end() {
+    /** The first key that is after all those with a prefix. */
+    static byte[] afterPrefix(byte[] prefix) {
         int length = prefix.length;
         while (prefix[length - 1] == (byte) 0xff) {
             length--;

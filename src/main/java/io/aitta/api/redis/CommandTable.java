@@ -30,7 +30,6 @@ final class CommandTable {
 
         // Scans.
         addAlone("dbsize", 1, Right.READ, Keys.TABLE, ScanCommands::size);
-        add("hrandfield", -2, Right.READ, Keys.ONE, HashScans::random);
         add("hscan", -3, Right.READ, Keys.ONE, HashScans::scan);
         addAlone("keys", 2, Right.READ, Keys.TABLE, ScanCommands::keys);
         addAlone("randomkey", 1, Right.READ, Keys.TABLE, ScanCommands::randomKey);

@@ -2,6 +2,7 @@ package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
@@ -41,6 +42,51 @@ public class Arguments {
     public long integer(int position) {
         return Numbers.read(bytes(position))
                 .orElseThrow(() -> new RedisException("ERR value is not an integer or out of range"));
+    }
+
+    /** @param error the reply if the argument is smaller, or is not an integer */
+    long atLeast(int position, long min, String error) {
+        long number = Numbers.read(bytes(position)).orElse(Long.MIN_VALUE);
+        if (number < min) {
+            throw new RedisException(error);
+        }
+        return number;
+    }
+
+    /** Reads a number of elements, which may be 0. */
+    long count(int position) {
+        return atLeast(position, 0, "ERR value is out of range, must be positive");
+    }
+
+    /** Reads an integer whose sign is an option, so that its absolute value must exist. */
+    long negatable(int position) {
+        long number = integer(position);
+        if (number == Long.MIN_VALUE) {
+            throw new RedisException(
+                    "ERR value is out of range, value must between " + -Long.MAX_VALUE + " and " + Long.MAX_VALUE);
+        }
+        return number;
+    }
+
+    /** Returns which of the words an argument is. Any other is a syntax error. */
+    int choice(int position, String... words) {
+        int index = Arrays.asList(words).indexOf(word(position));
+        if (index < 0) {
+            throw RedisException.syntax();
+        }
+        return index;
+    }
+
+    /** Returns whether there is an argument at a position. If so, it must be this option, and the last argument. */
+    boolean endsWithOption(int position, String option) {
+        requireAtMost(position + 1);
+        return position < size() && choice(position, option) == 0;
+    }
+
+    void requireAtMost(int arguments) {
+        if (size() > arguments) {
+            throw RedisException.syntax();
+        }
     }
 
     /** The arguments from {@code position} onwards. */

@@ -3,6 +3,8 @@ package io.aitta.kv.redis;
 import com.google.protobuf.ByteString;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * What a blocking command waits for. The command's function is one attempt, as inside MULTI: if it finds nothing, it
@@ -11,4 +13,19 @@ import java.util.List;
  * @param timeoutMillis 0 to wait for ever
  * @param type another attempt may succeed when one of the keys holds this type
  */
-public record Blocking(long timeoutMillis, List<ByteString> keys, ValueType type) {}
+public record Blocking(long timeoutMillis, List<ByteString> keys, ValueType type) {
+    /** @param timeoutPosition that of a number of seconds; -1 for the last argument */
+    static Function<Arguments, Optional<Blocking>> on(Keys keys, int timeoutPosition, ValueType type) {
+        return call -> {
+            var seconds = call.bytes(Math.floorMod(timeoutPosition, call.size()));
+            double millis = Math.ceil(1000 * Numbers.score(seconds, "ERR timeout is not a float or out of range"));
+            if (millis < 0 || millis > Long.MAX_VALUE / 2) {
+                throw new RedisException(millis < 0 ? "ERR timeout is negative" : "ERR timeout is out of range");
+            }
+            return Optional.of(new Blocking(
+                    (long) millis,
+                    keys.positions(call).stream().map(call::bytes).toList(),
+                    type));
+        };
+    }
+}

@@ -28,6 +28,15 @@ public final class DataCommands {
         KeyCommands.register(registry);
         Publications.register(registry);
         StringCommands.register(registry);
+        BitCommands.register(registry);
+        ListCommands.register(registry);
+        SetCommands.register(registry);
+        SortedSetCommands.register(registry);
+        SortedSetRanges.register(registry);
+        SortedSetAlgebra.register(registry);
+        ElementScan.register(registry);
+        RandomCommands.register(registry);
+        SortCommand.register(registry);
         HashCommands.register(registry);
     }
 

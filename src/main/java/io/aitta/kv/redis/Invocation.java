@@ -8,16 +8,23 @@ import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ValueType;
+import java.util.List;
+import java.util.stream.IntStream;
 
 /** A command's arguments, with the settings of its table and the time. Methods throw {@link RedisException}. */
 final class Invocation extends Arguments {
-    /** The maximum size of a reply that cannot come in parts. */
+    /** The maximum size of a reply that cannot come in parts, and of the elements that a command holds in memory. */
     private static final int MAX_WHOLE_BYTES = 4 << 20;
+
+    /** The approximate memory of an open collection. */
+    private static final int OPERAND_BYTES = 256;
 
     private final RedisCommand command;
     private final TableSettings table;
     private final long nowMillis;
     private final boolean isWhole;
+
+    private long heldBytes;
 
     /** @param isWhole whether the reply must not come in parts, as in a transaction or script */
     Invocation(String name, RedisCommand command, TableSettings table, long nowMillis, boolean isWhole) {
@@ -40,6 +47,29 @@ final class Invocation extends Arguments {
     /** Opens the collection whose key is at a position. */
     Elements open(KeySpace keys, int position, ValueType type) throws Rejected {
         return Elements.open(keys, bytes(position), type, defaultTimeToLiveMillis());
+    }
+
+    /** Begins the collection that will replace the key at a position. */
+    Elements replace(KeySpace keys, int position, ValueType type) {
+        return Elements.replace(keys, bytes(position), type, defaultTimeToLiveMillis());
+    }
+
+    /** Accounts for an element that the command keeps in memory, and returns it. Call this before the first write. */
+    ByteString hold(ByteString element) {
+        charge(Part.ITEM_BYTES + element.size());
+        return element;
+    }
+
+    /** Accounts for one of many collections that are open at the same time. */
+    void holdOperand() {
+        charge(OPERAND_BYTES);
+    }
+
+    private void charge(int bytes) {
+        heldBytes += bytes;
+        if (heldBytes > MAX_WHOLE_BYTES) {
+            throw RedisException.tooLarge("working set of the command", MAX_WHOLE_BYTES);
+        }
     }
 
     /** The {@code next} of the previous part of the reply; null for the first part. */
@@ -69,6 +99,10 @@ final class Invocation extends Arguments {
     /** Returns an argument that will be stored as a value. */
     ByteString newValue(int position) {
         return limited(position, "string", table.getMaxValueBytes());
+    }
+
+    List<ByteString> newValuesFrom(int position) {
+        return IntStream.range(position, size()).mapToObj(this::newValue).toList();
     }
 
     /** Returns an argument that will be the name of a field. gRPC, which restores backups, has the same limit. */

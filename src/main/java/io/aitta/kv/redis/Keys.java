@@ -17,6 +17,7 @@ public record Keys(int first, int last, int step, Function<Arguments, List<Integ
     public static final Keys ONE = new Keys(1, 1, 1);
     public static final Keys TWO = new Keys(1, 2, 1);
     public static final Keys ALL = new Keys(1, -1, 1);
+    public static final Keys ALL_BUT_LAST = new Keys(1, -2, 1);
     public static final Keys PAIRS = new Keys(1, -1, 2);
     public static final Keys AFTER_SUBCOMMAND = new Keys(2, 2, 1);
     /** The whole table. */

@@ -16,8 +16,26 @@ public final class Numbers {
     private static final Pattern INFINITE = Pattern.compile("(?i)[+-]?inf(inity)?");
     private static final Pattern DECIMAL =
             Pattern.compile("[+-]?([0-9]{1,100}\\.?[0-9]{0,100}|\\.[0-9]{1,100})([eE][+-]?[0-9]{1,4})?");
+    private static final Pattern SCORE = Pattern.compile("[+-]?+([0-9]++\\.?+[0-9]*+|\\.[0-9]++)([eE][+-]?+[0-9]++)?+");
+    private static final Pattern HEXADECIMAL = Pattern.compile("[+-]?0[xX]\\p{XDigit}{1,100}");
 
     private Numbers() {}
+
+    /** Reads a double, which may be written as infinite but must not overflow. */
+    static double score(ByteString bytes, String error) {
+        String text = bytes.toString(StandardCharsets.ISO_8859_1);
+        if (SCORE.matcher(text).matches()) {
+            double score = Double.parseDouble(text);
+            if (Double.isFinite(score)) {
+                return score;
+            }
+        } else if (INFINITE.matcher(text).matches()) {
+            return text.startsWith("-") ? Double.NEGATIVE_INFINITY : Double.POSITIVE_INFINITY;
+        } else if (HEXADECIMAL.matcher(text).matches()) {
+            return Double.parseDouble(text + "p0");
+        }
+        throw new RedisException(error);
+    }
 
     /**
      * Checks a decimal number, and returns it unchanged.

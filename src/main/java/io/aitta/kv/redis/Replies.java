@@ -74,6 +74,10 @@ public final class Replies {
         return array().addAllElements(List.of(elements)).build();
     }
 
+    static RedisReply firstOrNil(RedisReply array) {
+        return array.getElementsCount() == 0 ? NIL : array.getElements(0);
+    }
+
     public static RedisReply bulks(List<ByteString> elements) {
         return array().addAllElements(Lists.transform(elements, Replies::bulk)).build();
     }

@@ -37,6 +37,7 @@ final class StringCommands {
         registry.add("mget", -2, READ_VALUE, Keys.ALL, Split.BY_KEY, StringCommands::getMany);
         registry.add("mset", -3, GROW, Keys.PAIRS, Split.BY_KEY, StringCommands::setMany);
         registry.add("msetnx", -3, GROW, Keys.PAIRS, StringCommands::setManyIfMissing);
+        registry.add("lcs", -3, READ, Keys.TWO, LcsCommand::new);
         registry.add("psetex", 4, GROW, Keys.ONE, call -> setWithTime(call, 1));
         registry.add("set", -3, GROW, Keys.ONE, StringCommands::set);
         registry.add("setex", 4, GROW, Keys.ONE, call -> setWithTime(call, 1000));

@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 class DocumentedCommandsTest {
-    private static final Pattern ROW = Pattern.compile("^\\| `([A-Z]+)");
+    private static final Pattern ROW = Pattern.compile("^\\| `([A-Z_]+)");
 
     @Test
     void theTableOfCommandsHasEveryCommandInOrder() throws IOException {

@@ -1,0 +1,87 @@
+package io.aitta.kv;
+
+import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.function.BiFunction;
+import java.util.function.BiPredicate;
+
+/**
+ * Consecutive elements of a list or sorted set: of the rows named {@code from} to {@code to} (exclusive), taken in one
+ * direction, at most {@code limit} after the first {@code offset}.
+ */
+public record Window(ByteString from, ByteString to, boolean reverse, long offset, long limit) {
+    public static final Window EMPTY =
+            between(ByteString.EMPTY, ByteString.EMPTY).limited(0, 0);
+
+    private static final int CURSOR_HEADER_BYTES = 1 + Long.BYTES + Integer.BYTES;
+
+    /** See {@link Elements#visit}. */
+    @FunctionalInterface
+    interface Rows {
+        void visit(ByteString from, ByteString to, boolean reverse, BiPredicate<ByteString, ByteString> visitor);
+    }
+
+    /** Receives an element, and returns whether to continue. */
+    @FunctionalInterface
+    public interface Visitor<T> {
+        /** @param rest the window that begins with this element */
+        boolean visit(T element, Window rest);
+    }
+
+    static Window between(ByteString from, ByteString to) {
+        return new Window(from, to, false, 0, Long.MAX_VALUE);
+    }
+
+    public Window directed(boolean isReverse) {
+        return new Window(from, to, isReverse, offset, limit);
+    }
+
+    public Window limited(long skipped, long count) {
+        return new Window(from, to, reverse, skipped, count);
+    }
+
+    Window beginningAt(ByteString name, long count) {
+        return new Window(reverse ? from : name, reverse ? Elements.after(name) : to, reverse, 0, count);
+    }
+
+    /** @param decoder makes an element from a row's name and value */
+    <T> void visit(Rows rows, BiFunction<ByteString, ByteString, T> decoder, Visitor<T> visitor) {
+        if (limit == 0) {
+            return;
+        }
+        long[] next = {-offset};
+        rows.visit(from, to, reverse, (name, value) -> {
+            long index = next[0]++;
+            return index < 0
+                    || visitor.visit(decoder.apply(name, value), beginningAt(name, limit - index)) && index + 1 < limit;
+        });
+    }
+
+    /** The name at an index among the {@code size} rows of this window. It walks there from the nearer end. */
+    ByteString nameAt(Rows rows, long index, long size) {
+        long fromEnd = size - 1 - index;
+        var found = new ArrayList<ByteString>(1);
+        directed(reverse ^ fromEnd < index)
+                .limited(Math.min(index, fromEnd), 1)
+                .visit(rows, (name, value) -> name, (name, rest) -> found.add(name));
+        return found.get(0);
+    }
+
+    /** Encodes a window without an offset. */
+    public ByteString toCursor() {
+        var header = ByteBuffer.allocate(CURSOR_HEADER_BYTES)
+                .put((byte) (reverse ? 1 : 0))
+                .putLong(limit)
+                .putInt(from.size());
+        return ByteString.copyFrom(header.array()).concat(from).concat(to);
+    }
+
+    public static Window ofCursor(ByteString cursor) {
+        var header = cursor.asReadOnlyByteBuffer();
+        boolean reverse = header.get() == 1;
+        long limit = header.getLong();
+        int toAt = CURSOR_HEADER_BYTES + header.getInt();
+        return new Window(cursor.substring(CURSOR_HEADER_BYTES, toAt), cursor.substring(toAt), reverse, 0, limit);
+    }
+}

@@ -1,0 +1,109 @@
+package io.aitta.kv.redis;
+
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.Scores;
+import io.aitta.kv.SortedSetValue;
+import io.aitta.kv.SortedSetValue.Entry;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * One page of SSCAN, ZSCAN or HSCAN. The cursors of the first two are positions in the collection, so no node has to
+ * remember them. The position in a hash is a name, which does not fit into a cursor: the Redis port keeps those, and
+ * the HSCAN of this class, which scripts use, returns all matches at once.
+ */
+final class ElementScan {
+    private static final long DEFAULT_COUNT = 10;
+
+    /** Like Redis, a scan returns a collection of up to this size in one page. */
+    private static final long SMALL = 128;
+
+    private final Invocation call;
+    private final long cursor;
+    private final ScanOptions options;
+    private final List<ByteString> found = new ArrayList<>();
+
+    private long visited;
+    private long visitedBytes;
+
+    static void register(Registry registry) {
+        registry.add("hscan", -3, READ, Keys.ONE, call -> new ElementScan(call, true)::hash);
+        registry.add("sscan", -3, READ, Keys.ONE, call -> new ElementScan(call, false)::set);
+        registry.add("zscan", -3, READ, Keys.ONE, call -> new ElementScan(call, false)::sortedSet);
+    }
+
+    private ElementScan(Invocation call, boolean isHash) {
+        this.call = call;
+        cursor = call.atLeast(2, 0, "ERR invalid cursor");
+        options = ScanOptions.read(call, 3, true);
+        if (options.namesOnly() && !isHash) {
+            throw RedisException.syntax();
+        }
+    }
+
+    private RedisReply hash(KeySpace keys) throws Rejected {
+        call.open(keys, 1, ValueType.VALUE_TYPE_HASH)
+                .visit((name, value) -> options.namesOnly() ? add(name) : add(name, value));
+        return reply(0);
+    }
+
+    private RedisReply set(KeySpace keys) throws Rejected {
+        var set = SetCommands.open(call, keys, 1);
+        long remaining = cursor == 0 ? set.size() : Math.min(cursor, set.size());
+        set.visitBelow(remaining, member -> add(member) && !isFull(set.size()));
+        Collections.reverse(found);
+        return reply(remaining - visited);
+    }
+
+    private RedisReply sortedSet(KeySpace keys) throws Rejected {
+        var set = SortedSetCommands.open(call, keys, 1);
+        if (cursor == 0 && set.size() <= SMALL) {
+            set.visit(SortedSetValue.ALL, (entry, rest) -> add(entry) && !isFull(set.size()));
+            if (visited == set.size()) {
+                return reply(0);
+            }
+            found.clear();
+            visited = 0;
+            visitedBytes = 0;
+        }
+        long[] hash = {-1};
+        boolean hasMore = set.visitByHash(cursor, entry -> {
+            // A cursor cannot point between members with the same hash.
+            long previous = hash[0];
+            hash[0] = entry.hash();
+            return (hash[0] == previous || !isFull(set.size())) && add(entry);
+        });
+        return reply(hasMore ? hash[0] : 0);
+    }
+
+    private boolean add(Entry entry) {
+        return add(entry.member(), ByteString.copyFromUtf8(Scores.format(entry.score())));
+    }
+
+    /** Adds an element if its name, which comes first, matches. Always returns true. */
+    private boolean add(ByteString... element) {
+        visited++;
+        visitedBytes += Part.ITEM_BYTES + element[0].size();
+        if (options.matches(element[0])) {
+            Stream.of(element).map(call::hold).forEach(found::add);
+        }
+        return true;
+    }
+
+    private boolean isFull(long size) {
+        return visitedBytes >= SizeLimits.FIELDS_READ || size > SMALL && visited >= options.count(DEFAULT_COUNT);
+    }
+
+    private RedisReply reply(long next) {
+        return Replies.array(Replies.bulk(Long.toString(next)), Replies.bulks(found));
+    }
+}

@@ -1,0 +1,173 @@
+package io.aitta.kv.redis;
+
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Elements;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.SortedSetValue;
+import io.aitta.kv.SortedSetValue.Entry;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+
+/** HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive count asks for distinct elements; with a negative one they repeat. */
+final class RandomCommands {
+    private static final long MAX_REPEATED = 1_000_000;
+
+    /** Elements that may repeat are drawn in batches of this size. */
+    private static final int BATCH = 8192;
+
+    /** Walking a sorted set is exactly uniform, and is preferred unless it takes more steps for each result. */
+    private static final int MAX_STEPS = 256;
+
+    /**
+     * @param fetch returns the reply's elements for each of the ranks, in their order
+     * @param all replies with all elements, in parts
+     */
+    private record Population(long size, Function<SortedSet<Long>, List<RedisReply[]>> fetch, Action all) {}
+
+    @FunctionalInterface
+    private interface Type {
+        Population open(Invocation call, KeySpace keys, boolean withValues) throws Rejected;
+    }
+
+    private RandomCommands() {}
+
+    static void register(Registry registry) {
+        registry.add("hrandfield", -2, READ, Keys.ONE, call -> sample(call, "WITHVALUES", RandomCommands::hash));
+        registry.add("srandmember", -2, READ, Keys.ONE, call -> sample(call, null, RandomCommands::set));
+        registry.add("zrandmember", -2, READ, Keys.ONE, call -> sample(call, "WITHSCORES", RandomCommands::sortedSet));
+    }
+
+    private static Action sample(Invocation call, String option, Type type) {
+        long count = call.size() > 2 ? call.negatable(2) : 1;
+        boolean withValues = call.endsWithOption(3, option);
+        if (count < -MAX_REPEATED || withValues && count > Long.MAX_VALUE / 2) {
+            throw new RedisException("ERR value is out of range");
+        }
+        return keys -> {
+            var population = type.open(call, keys, withValues);
+            var reply = withValues ? Replies.pairs() : Replies.array();
+            if (count < 0) {
+                return repeated(call, population, -count, new Part(call, reply), keys.random());
+            } else if (count >= population.size() || call.cursor() != null) {
+                reply.mergeFrom(
+                        population.all().run(keys).toBuilder().clearKind().build());
+            } else {
+                var chosen = population.fetch().apply(distinctRanks(call, population.size(), count, keys.random()));
+                while (!chosen.isEmpty()) {
+                    Collections.swap(chosen, keys.random().nextInt(chosen.size()), chosen.size() - 1);
+                    reply.addAllElements(List.of(chosen.remove(chosen.size() - 1)));
+                }
+            }
+            return call.size() > 2 ? reply.build() : Replies.firstOrNil(reply.build());
+        };
+    }
+
+    /** Floyd's algorithm. */
+    private static SortedSet<Long> distinctRanks(Invocation call, long size, long count, RandomGenerator random) {
+        var ranks = new TreeSet<Long>();
+        for (long highest = size - count; highest < size; highest++) {
+            call.hold(ByteString.EMPTY);
+            if (!ranks.add(random.nextLong(highest + 1))) {
+                ranks.add(highest);
+            }
+        }
+        return ranks;
+    }
+
+    /** The cursor is the number of elements that remain to be drawn. */
+    private static RedisReply repeated(
+            Invocation call, Population population, long count, Part part, RandomGenerator random) {
+        long remaining = call.cursor() == null ? count : Elements.numberAt(call.cursor(), 0, Long.BYTES);
+        while (remaining > 0 && population.size() > 0) {
+            var drawn = random.longs(Math.min(remaining, BATCH), 0, population.size())
+                    .boxed()
+                    .toList();
+            var ranks = new TreeSet<>(drawn);
+            var fetched = population.fetch().apply(ranks);
+            var sorted = List.copyOf(ranks);
+            for (long rank : drawn) {
+                long rest = remaining--;
+                if (!part.offer(
+                        () -> Elements.bigEndian(rest, Long.BYTES),
+                        fetched.get(Collections.binarySearch(sorted, rank)))) {
+                    return part.build();
+                }
+            }
+        }
+        return part.build();
+    }
+
+    private static Population set(Invocation call, KeySpace keys, boolean withValues) throws Rejected {
+        var set = SetCommands.open(call, keys, 1);
+        Function<SortedSet<Long>, List<RedisReply[]>> fetch = ranks -> {
+            var found = new ArrayList<RedisReply[]>();
+            ranks.forEach(rank -> found.add(held(call, Replies.bulk(set.get(rank)))));
+            return found;
+        };
+        return new Population(set.size(), fetch, same -> {
+            var part = new Part(call, Replies.array());
+            set.visit(SetCommands.firstMember(call), member -> part.offer(() -> member, Replies.bulk(member)));
+            return part.build();
+        });
+    }
+
+    private static Population hash(Invocation call, KeySpace keys, boolean withValues) throws Rejected {
+        var hash = call.open(keys, 1, ValueType.VALUE_TYPE_HASH);
+        Function<SortedSet<Long>, List<RedisReply[]>> fetch = ranks -> {
+            var found = new ArrayList<RedisReply[]>();
+            long[] rank = {0};
+            hash.visit((name, value) -> {
+                if (ranks.contains(rank[0]++)) {
+                    found.add(
+                            withValues
+                                    ? held(call, Replies.bulk(name), Replies.bulk(value))
+                                    : held(call, Replies.bulk(name)));
+                }
+                return found.size() < ranks.size();
+            });
+            return found;
+        };
+        return new Population(hash.size(), fetch, HashCommands.all(call, true, withValues));
+    }
+
+    private static Population sortedSet(Invocation call, KeySpace keys, boolean withScores) throws Rejected {
+        var set = SortedSetCommands.open(call, keys, 1);
+        Function<SortedSet<Long>, List<RedisReply[]>> fetch = ranks -> {
+            var found = new LinkedHashMap<Entry, RedisReply[]>();
+            Consumer<Entry> add = entry -> found.put(entry, held(call, SortedSetCommands.elements(entry, withScores)));
+            if (set.size() / MAX_STEPS < ranks.size()) {
+                set.visit(SortedSetValue.ALL, (entry, rest) -> {
+                    if (ranks.contains(SortedSetValue.ALL.limit() - rest.limit())) {
+                        add.accept(entry);
+                    }
+                    return found.size() < ranks.size();
+                });
+            }
+            while (found.size() < ranks.size()) {
+                add.accept(set.any(keys.random()));
+            }
+            return new ArrayList<>(found.values());
+        };
+        return new Population(
+                set.size(), fetch, same -> SortedSetRanges.part(call, set, () -> SortedSetValue.ALL, withScores));
+    }
+
+    private static RedisReply[] held(Invocation call, RedisReply... elements) {
+        Stream.of(elements).forEach(element -> call.hold(element.getText()));
+        return elements;
+    }
+}

@@ -1,0 +1,53 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import java.util.Optional;
+
+/**
+ * The options of SCAN, and of the scans of a collection.
+ *
+ * @param pattern empty to match all names
+ * @param count a hint of how many to read; 0 if not given
+ * @param type only keys of this type; empty for all types
+ * @param namesOnly whether to leave out the values of fields
+ */
+record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, boolean namesOnly) {
+    static ScanOptions read(Arguments request, int position, boolean ofElements) {
+        Optional<Glob> pattern = Optional.empty();
+        Optional<String> type = Optional.empty();
+        long count = 0;
+        boolean namesOnly = false;
+        for (int i = position; i < request.size(); i++) {
+            String option = request.word(i);
+            if (option.equals("NOVALUES") && ofElements) {
+                namesOnly = true;
+                continue;
+            }
+            if (!request.hasAfter(i)) {
+                throw RedisException.syntax();
+            }
+            i++;
+            if (option.equals("MATCH")) {
+                pattern = Optional.of(new Glob(request.bytes(i).toByteArray())).filter(glob -> !glob.isAll());
+            } else if (option.equals("COUNT")) {
+                count = request.integer(i);
+                if (count < 1) {
+                    throw RedisException.syntax();
+                }
+            } else if (option.equals("TYPE") && !ofElements) {
+                type = Optional.of(request.word(i));
+            } else {
+                throw RedisException.syntax();
+            }
+        }
+        return new ScanOptions(pattern, count, type, namesOnly);
+    }
+
+    long count(long otherwise) {
+        return count == 0 ? otherwise : count;
+    }
+
+    boolean matches(ByteString name) {
+        return pattern.isEmpty() || pattern.get().matches(name.toByteArray());
+    }
+}

@@ -1,0 +1,217 @@
+package io.aitta.kv;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.Await;
+import io.aitta.Prerequisites;
+import io.aitta.api.redis.RespClient;
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Sends the same random commands to a partition and to a real Redis, 7.0 or newer, and compares the replies. In the
+ * templates, {@code <a|b>} is one of the choices, and {@link #word} explains those like {@code $k}.
+ */
+@Tag("slow")
+class RedisDifferentialTest {
+    private static final int SEEDS = Integer.getInteger("aitta.redis.seeds", 12);
+    private static final int COMMANDS = 600;
+    private static final Pattern CHOICE = Pattern.compile("<([^<>]*)>");
+    private static final Pattern VARIABLE = Pattern.compile("\\$([a-zA-Z])");
+    private static final Set<String> UNORDERED = Set.of("smembers", "sinter", "sunion", "sdiff");
+
+    private static Process server;
+    private static RespClient redis;
+
+    private Random random;
+
+    /** The typical number of elements. Large collections take other paths than small ones. */
+    private int scale;
+
+    private String memberPrefix;
+
+    @BeforeAll
+    static void startRedis(@TempDir Path directory) throws IOException {
+        Prerequisites.require(
+                Stream.of(System.getenv("PATH").split(File.pathSeparator))
+                        .anyMatch(bin -> Files.isExecutable(Path.of(bin, "redis-server"))),
+                "redis-server");
+        int port;
+        try (var socket = new ServerSocket(0)) {
+            port = socket.getLocalPort();
+        }
+        var command = new ProcessBuilder("redis-server", "--bind", "127.0.0.1", "--port", "" + port, "--save", "");
+        command.environment().put("LC_ALL", "C");
+        server = command.directory(directory.toFile())
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .start();
+        Await.until("Redis listens", () -> {
+            try {
+                redis = new RespClient(new InetSocketAddress("127.0.0.1", port));
+                return true;
+            } catch (UncheckedIOException notYet) {
+                return false;
+            }
+        });
+    }
+
+    @AfterAll
+    static void stopRedis() {
+        if (server != null) {
+            server.destroyForcibly();
+        }
+        if (redis != null) {
+            redis.close();
+        }
+    }
+
+    @Test
+    void lists() {
+        compare(
+                """
+                <lpush|rpush|lpushx|rpushx> $k <$m|$M>
+                <lpop|rpop> $k <||$c|$i>
+                <llen $k|lindex $k $i|lset $k $i $m>
+                lrange $k <$i $i|0 -1>
+                ltrim $k <$i $i|$c -2|0 -3|1 -1>
+                lrem $k <0|1|-1|2|-2> $m
+                linsert $k <before|after> $m $m
+                linsert $k <before|after> 1 $m
+                lpos $k $m <|rank 2|rank -1|rank -2> <|count $c> <|maxlen $i>
+                <lmove $k $k left right|lmove $k $k left left|rpoplpush $k $k>
+                lmpop 2 $k $k <left|right> <|count $c>
+                sort $k <|alpha|by nosort> <|desc> <|limit $c $i> <|||store $k>
+                """);
+    }
+
+    @Test
+    void sets() {
+        compare(
+                """
+                <sadd|sadd|srem> $k <$m|$M>
+                <scard $k|smembers $k|sismember $k $m|smismember $k $m $m>
+                smove $k $k $m
+                <sinter|sunion|sdiff> $k $k <|$k>
+                <sinterstore|sunionstore|sdiffstore> $k $k $k
+                sintercard 2 $k $k <|limit $i>
+                """);
+    }
+
+    @Test
+    void sortedSets() {
+        compare(
+                """
+                zadd $k $Z
+                zadd $k <|nx|xx> <|gt|lt> <|ch> <|incr> $s $m <|$s $m>
+                <zincrby $k $s $m|zrem $k $m $m>
+                <zcard $k|zscore $k $m|zmscore $k $m $m|zrank $k $m|zrevrank $k $m>
+                <zrange|zrevrange> $k <$i $i|0 -1> <|withscores>
+                <zrangebyscore|zrevrangebyscore> $k <|(>$s <|(>$s <|withscores> <|limit $c $i>
+                zrangestore $k $k <$i $i|$s $s byscore> <|rev>
+                <zcount|zremrangebyscore> $k <|(>$s <|(>$s
+                zremrangebyrank $k <$i $i|0 $c|0 -1>
+                <zpopmin|zpopmax> $k <|$c>
+                zmpop 2 $k $k <min|max> <|count $c>
+                <zunion|zinter> 2 $k $k <|weights 2 1> <|aggregate min|aggregate max> withscores
+                <zunionstore $k|zinterstore $k|zdiffstore $k|zdiff|zintercard> 2 $k $k
+                """);
+    }
+
+    @Test
+    void lexicographicalRanges() {
+        compare(
+                """
+                zadd $k 0 $m 0 $m 0 $m 0 $m 0 $m 0 $m
+                <zrangebylex|zrevrangebylex> $k <-|+|[$m|($m> <-|+|[$m|($m> <|limit $c $i>
+                <zlexcount|zlexcount|zremrangebylex> $k <-|+|[$m|($m|$m> <-|+|[$m|($m>
+                <zpopmin|zpopmax> $k
+                """);
+    }
+
+    @Test
+    void bits() {
+        compare(
+                """
+                <setbit $k $i 1|setbit $k $i 0|getbit $k $i|get $k|set $k $m$m$m>
+                bitcount $k <|$i $i|$i $i bit|$c -1>
+                bitpos $k <0|1> <|$i|$i $i|$i $i bit>
+                bitop <and|or|xor|not> $k $k <|$k>
+                bitfield $k overflow <wrap|sat|fail> <set|incrby> <i1|u2|i5|u8|u63|i64> <$i|#$c> $i get <i7|u9> $c
+                lcs $k $k <|len|idx|idx minmatchlen 2 withmatchlen>
+                """);
+    }
+
+    @Test
+    void keysOfMixedTypes() {
+        compare(
+                """
+                <rpush $k $M|sadd $k $M|zadd $k $Z|hset $k $m $m|set $k $m>
+                <lrange $k 0 -1|smembers $k|zrange $k 0 -1|hlen $k|get $k|type $k>
+                <rename $k $k|renamenx $k $k|copy $k $k|copy $k $k replace|del $k>
+                <pexpireat $k 9000000000000|pexpiretime $k|pexpiretime $k|persist $k>
+                <rpoplpush $k $k|smove $k $k $m|sunionstore $k $k|zunionstore $k 2 $k $k>
+                """);
+    }
+
+    private void compare(String grammar) {
+        var templates = grammar.lines().toList();
+        for (int seed = 0; seed < SEEDS; seed++) {
+            random = new Random(seed);
+            scale = List.of(4, 30, 500).get(seed % 3);
+            memberPrefix = seed % 4 == 3 ? "long".repeat(10) : "";
+            redis.call("flushall");
+            var aitta = new MemoryRedis();
+            for (int i = 0; i < COMMANDS; i++) {
+                String line = expand(templates.get(random.nextInt(templates.size())));
+                assertThat(normalized(line, aitta.call(line)))
+                        .as("seed %d, command %d: %s", seed, i, line)
+                        .isEqualTo(normalized(line, redis.call(line.split(" "))));
+            }
+            assertThat(aitta.state.values().keySet())
+                    .containsAll(aitta.state.fields().keySet());
+        }
+    }
+
+    private static Object normalized(String line, Object reply) {
+        return UNORDERED.contains(line.split(" ", 2)[0]) && reply instanceof List<?> members
+                ? members.stream().sorted().toList()
+                : reply;
+    }
+
+    private String expand(String template) {
+        String chosen = CHOICE.matcher(template).replaceAll(choice -> {
+            String[] choices = choice.group(1).split("\\|", -1);
+            return choices[random.nextInt(choices.length)].replace("$", "\\$");
+        });
+        return VARIABLE.matcher(chosen.replaceAll(" +", " ").trim()).replaceAll(variable -> word(variable.group(1)));
+    }
+
+    /** A key, member, index, small count or score; or many members, without or with scores. */
+    private String word(String variable) {
+        return switch (variable) {
+            case "k" -> "key" + random.nextInt(3);
+            case "m" -> memberPrefix + random.nextInt(scale);
+            case "i" -> "" + random.nextInt(-scale, scale);
+            case "c" -> "" + random.nextInt(4);
+            case "s" -> random.nextInt(8) == 0 ? expand("<-|+>inf") : "" + random.nextInt(-scale, scale) / 2.0;
+            case "M" -> expand("$m ".repeat(random.nextInt(1, scale)));
+            case "Z" -> expand("$s $m ".repeat(random.nextInt(1, scale)));
+            default -> throw new IllegalArgumentException(variable);
+        };
+    }
+}

@@ -122,7 +122,7 @@ public final class RoutingTable {
         return tables.containsKey(name);
     }
 
-    boolean isDropped(PartitionId partition) {
+    public boolean isDropped(PartitionId partition) {
         TableRoutes routes = tables.get(partition.table());
         return partition.tableEpoch() <= topology.getEpoch()
                 && (routes == null || routes.tableEpoch() != partition.tableEpoch());

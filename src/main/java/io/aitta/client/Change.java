@@ -1,6 +1,8 @@
 package io.aitta.client;
 
 import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Event;
 import java.time.Instant;
 import java.util.Optional;
@@ -14,6 +16,8 @@ import java.util.Optional;
  * @param expiresAt when the key expires, by the servers' clocks, with {@link Kind#SET} and {@link Kind#EXPIRY_CHANGED};
  *     empty if it never expires
  * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty if the range has no end
+ * @param slots with {@link Kind#RANGE_DELETED} the slots in which the range was removed, else the key's own. Each
+ *     partition reports its part of a removal: see {@link #affects}
  * @param timestamp the time of the change, by the clock of the partition's primary
  * @param partition the partition of the key (zero-based)
  * @param index the log index of the change in its partition
@@ -25,6 +29,7 @@ public record Change(
         long version,
         Optional<Instant> expiresAt,
         ByteString to,
+        SlotRange slots,
         Instant timestamp,
         int partition,
         long index) {
@@ -37,12 +42,31 @@ public record Change(
         EXPIRED,
         /** The key's time to live changed, but not its value. */
         EXPIRY_CHANGED,
-        /** All keys of a range were removed. */
+        /** All keys of a range were removed from some slots. */
         RANGE_DELETED,
         /** Fields of a Redis hash were set or removed. The event does not list them. */
         FIELDS_CHANGED,
         /** A kind that this release of the client does not know. */
         OTHER
+    }
+
+    /** Whether this is a change of the given key, or the removal of a range that includes it. */
+    public boolean affects(ByteString other) {
+        if (kind != Kind.RANGE_DELETED) {
+            return key.equals(other);
+        }
+        var order = ByteString.unsignedLexicographicalComparator();
+        return order.compare(key, other) <= 0
+                && (to.isEmpty() || order.compare(other, to) < 0)
+                && slots.contains(KeyHash.slotOf(other.toByteArray()));
+    }
+
+    private static SlotRange slotsOf(Event event) {
+        if (event.getKind() == Event.Kind.KIND_RANGE_DELETED) {
+            return new SlotRange(event.getFirstSlot(), event.getLastSlot());
+        }
+        int slot = KeyHash.slotOf(event.getKey().toByteArray());
+        return new SlotRange(slot, slot);
     }
 
     static Change of(Event event) {
@@ -55,6 +79,7 @@ public record Change(
                         ? Optional.of(Instant.ofEpochMilli(event.getExpiresAtMillis()))
                         : Optional.empty(),
                 event.getTo(),
+                slotsOf(event),
                 Instant.ofEpochMilli(event.getTimestampMillis()),
                 event.getPartition(),
                 event.getIndex());

@@ -36,7 +36,7 @@
  * }
  * }</pre>
  *
- * <p>Keys with the same hash tag, the text in braces, are in one partition. One transaction can change them together:
+ * <p>Keys with the same hash tag, the text in braces, have one slot. One transaction can change them together:
  *
  * <pre>{@code
  * TransactionResult moved = table.transaction(Transaction.builder()

@@ -2,12 +2,15 @@ package io.aitta.api;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
+import io.aitta.kv.SlotRanges;
 import io.aitta.partition.replica.ChangeLog.Changed;
 import io.aitta.partition.replica.ChangeLog.Changes;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.record.v1.StoredChanges;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
@@ -26,7 +29,37 @@ public final class FakeChanges implements ChangeAccess {
     private final Map<PartitionId, TreeMap<Long, StoredChanges>> entries = new HashMap<>();
     private final Map<PartitionId, Long> keptAfter = new HashMap<>();
     private final Map<Object, Request> waiting = new LinkedHashMap<>();
+    private final Map<PartitionId, SlotRange> slots = new HashMap<>();
+    private final Routing routing;
     private int asked;
+
+    public FakeChanges() {
+        this(new FakeTopology());
+    }
+
+    /** A partition owns the slots that the topology gives it, unless {@link #owns} says otherwise. */
+    public FakeChanges(TopologySource topology) {
+        routing = new Routing(topology);
+    }
+
+    public synchronized void owns(PartitionId partition, SlotRange owned) {
+        slots.put(partition, owned);
+    }
+
+    private SlotRange slotsOf(PartitionId partition) {
+        return slots.containsKey(partition)
+                ? slots.get(partition)
+                : routing.now().table(partition.table()).slotsOf(partition.partition());
+    }
+
+    /** Appends the entry that gives the slots from {@code first} on to a child. */
+    public synchronized void split(PartitionId parent, PartitionId child, int first) {
+        var before = slotsOf(parent);
+        owns(parent, new SlotRange(before.first(), first - 1));
+        owns(child, new SlotRange(first, before.last()));
+        var split = Split.newBuilder().setChild(child.partition()).setSlots(SlotRanges.encode(slotsOf(child)));
+        keptAfter.put(child, append(parent, StoredChanges.newBuilder().setSplit(split)));
+    }
 
     public synchronized int waiting() {
         return waiting.size();
@@ -51,14 +84,13 @@ public final class FakeChanges implements ChangeAccess {
     }
 
     public synchronized long apply(PartitionId partition, Change... changes) {
+        return append(partition, StoredChanges.newBuilder().addAllChanges(List.of(changes)));
+    }
+
+    private long append(PartitionId partition, StoredChanges.Builder entry) {
         var log = entries.computeIfAbsent(partition, id -> new TreeMap<>());
         long index = log.isEmpty() ? keptAfter.getOrDefault(partition, 0L) + 1 : log.lastKey() + 1;
-        log.put(
-                index,
-                StoredChanges.newBuilder()
-                        .setTimestampMillis(1_000 + index)
-                        .addAllChanges(List.of(changes))
-                        .build());
+        log.put(index, entry.setTimestampMillis(1_000 + index).build());
         for (var open : List.copyOf(waiting.entrySet())) {
             if (open.getValue().partition().equals(partition) && waiting.remove(open.getKey()) != null) {
                 respond(open.getKey(), open.getValue());
@@ -89,7 +121,7 @@ public final class FakeChanges implements ChangeAccess {
     private Response kept(PartitionId partition) {
         var log = entries.getOrDefault(partition, new TreeMap<>());
         long oldest = keptAfter.getOrDefault(partition, 0L);
-        return new Response.Kept(oldest, log.isEmpty() ? oldest : log.lastKey());
+        return new Response.Kept(oldest, log.isEmpty() ? oldest : log.lastKey(), slotsOf(partition));
     }
 
     @Override
@@ -122,7 +154,7 @@ public final class FakeChanges implements ChangeAccess {
             var inside = entry.getValue().getChangesList().stream()
                     .filter(change -> request.span().contains(change.getKey()))
                     .toList();
-            if (!inside.isEmpty()) {
+            if (!inside.isEmpty() || entry.getValue().hasSplit()) {
                 var changes = entry.getValue().toBuilder()
                         .clearChanges()
                         .addAllChanges(inside)

@@ -10,8 +10,11 @@ import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Query;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RejectedOutcome;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -30,6 +33,14 @@ public final class FakePartitions implements PartitionAccess {
             PartitionId partition, Operation operation, Acknowledgement acknowledgement, long deadlineNanos) {}
 
     public record Read(PartitionId partition, int keys, ReadLevel level) {}
+
+    /** The response to a write of a key that the partition has given to a child. */
+    public static final WriteReply MISROUTED = new WriteReply.Done(
+            Outcome.newBuilder()
+                    .setRejected(RejectedOutcome.newBuilder().setReason(ErrorReason.WRONG_PARTITION))
+                    .build()
+                    .toByteArray(),
+            99);
 
     public final ConcurrentLinkedQueue<Write> writes = new ConcurrentLinkedQueue<>();
     public final ConcurrentLinkedQueue<Read> reads = new ConcurrentLinkedQueue<>();

@@ -166,7 +166,7 @@ public final class FakeScans {
     public synchronized CompletionStage<ChangesReply> changes(long afterIndex) {
         boolean isFirst = changesAsked++ == 0;
         if (afterIndex < changesAfter || forgetsAfterFirstPage && !isFirst) {
-            return CompletableFuture.completedFuture(new ChangesReply.Kept(afterIndex + 1, 7));
+            return CompletableFuture.completedFuture(new ChangesReply.Kept(afterIndex + 1, 7, SlotRange.ALL));
         }
         long index = isFirst || changed.isEmpty() ? 7 : Math.max(7, changed.lastKey());
         Long next = changed.higherKey(afterIndex);
@@ -175,7 +175,11 @@ public final class FakeScans {
                 .map(entry -> new ChangeLog.Changed(entry.getKey(), entry.getValue()))
                 .toList();
         return CompletableFuture.completedFuture(new ChangesReply.Page(
-                new ChangeLog.Changes(entries, to), index, isFirst ? term : term + termsAfterFirstPage, 1_000));
+                new ChangeLog.Changes(entries, to),
+                index,
+                isFirst ? term : term + termsAfterFirstPage,
+                1_000,
+                SlotRange.ALL));
     }
 
     private TreeMap<ByteString, Value> rows(int partition) {

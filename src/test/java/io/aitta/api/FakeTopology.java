@@ -33,6 +33,19 @@ public final class FakeTopology implements TopologySource {
         listeners.forEach(listener -> listener.accept(topology));
     }
 
+    /** Publishes a topology in which a partition of the only table has given the slots from {@code first} on to a child. */
+    public void splitAt(int parent, int first) {
+        var next = current.toBuilder().setEpoch(current.getEpoch() + 1);
+        int child = next.getPartitionsCount();
+        next.addPartitions(next.getPartitions(parent).toBuilder()
+                .setPartition(child)
+                .setParent(parent)
+                .setFirstSlot(first));
+        next.getPartitionsBuilder(parent).setLastSlot(first - 1);
+        next.getTablesBuilder(0).setSharded(true).setPartitions(child + 1);
+        publish(next.build());
+    }
+
     /** A topology of two nodes and one table. The primaries of all partitions are on n1. */
     public static Topology of(long epoch, String table, int partitions) {
         return of(epoch, table, partitions, TableOptions.getDefaultInstance());

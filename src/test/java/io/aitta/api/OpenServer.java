@@ -33,8 +33,8 @@ public final class OpenServer implements AutoCloseable {
             new LimitSettings(1024, 524_288, 100, 1 << 20, 1 << 20, 8, 32 << 20, 2, 2, 6);
 
     public final FakePartitions partitions = new FakePartitions();
-    public final FakeChanges changes = new FakeChanges();
     public final FakeTopology topology = new FakeTopology();
+    public final FakeChanges changes = new FakeChanges(topology);
     public final FakeAdmin admin = new FakeAdmin(topology, partitions, LIMITS);
     public final Metrics metrics = new Metrics(TestCalls.SETTINGS, Tracing.off(), "test");
     public final AtomicBoolean ready = new AtomicBoolean(true);

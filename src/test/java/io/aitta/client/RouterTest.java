@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** A table of one partition: its primary on node 1, secondaries on 2 and 3, a learner on 4; node 5 holds nothing. */
@@ -34,6 +35,17 @@ class RouterTest {
     private long nanos;
 
     private final Router router = router("");
+
+    @Test
+    void sessionReadsNeedThePositionsOfAncestors() {
+        var topology = new FakeTopology();
+        topology.publish(FakeTopology.of(1, "t", 2));
+        topology.splitAt(1, 12_288);
+        topology.splitAt(2, 14_336);
+        var informed = new Router(List.of(Endpoint.parse("a:1")), "", () -> 0, node -> new CompletableFuture<>());
+        informed.learn(topology.current());
+        assertThat(informed.withAncestors("t", IntStream.of(3))).containsExactly(3, 2, 1);
+    }
 
     @Test
     void a_key_goes_to_the_primary_of_the_partition_that_owns_its_slot() {

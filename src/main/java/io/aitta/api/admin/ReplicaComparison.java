@@ -4,6 +4,7 @@ import io.aitta.api.Call;
 import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
+import io.aitta.kv.KeySpan;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.ReplicaInfo;
@@ -11,7 +12,9 @@ import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.Query;
 import io.aitta.proto.v1.CompareReplicasRequest;
 import io.aitta.proto.v1.CompareReplicasResponse;
 import io.aitta.proto.v1.ComparisonResult;
@@ -59,7 +62,19 @@ record ReplicaComparison(
                             + "' is not a comparison; send the value of an earlier response, or none to start one");
         }
         var partition = AdminValidator.partition(view.current(), request.getTable(), request.getPartition());
-        return begun.isEmpty() ? begin(partition, call.deadlineNanos()) : await(partition, begun, call.deadlineNanos());
+        long deadline = call.deadlineNanos();
+        return begun.isEmpty()
+                ? whenStarted(partition, deadline).thenCompose(started -> begin(partition, deadline))
+                : await(partition, begun, deadline);
+    }
+
+    /** The replicas of a child do not exist before its parent has split. A strong read waits for that. */
+    private CompletionStage<?> whenStarted(PartitionInfo partition, long deadlineNanos) {
+        var query = new Query.Changes(Query.Changes.INDEX_ONLY, KeySpan.ALL, 0, false);
+        return partition.splittingFrom().isEmpty()
+                ? CompletableFuture.completedFuture(null)
+                : partitions.changes(
+                        partition.id(), query, ReadLevel.STRONG, System.nanoTime() + left(deadlineNanos) / 2);
     }
 
     private CompletionStage<CompareReplicasResponse> begin(PartitionInfo partition, long deadlineNanos) {

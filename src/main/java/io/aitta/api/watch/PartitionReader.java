@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Selection;
 import io.aitta.partition.replica.PartitionAccess;
@@ -58,7 +59,7 @@ final class PartitionReader {
     /** Null before the first record was read. */
     private BackupPosition position;
 
-    private long timestampMillis;
+    private final BackupEnd.Builder end = BackupEnd.newBuilder();
     /** The first key of the next page of the scan; null if there is none, or if only changes are read. */
     private ByteString next;
 
@@ -148,7 +149,7 @@ final class PartitionReader {
     /** @return false if the earlier position belongs to another history, so that its changes mean nothing */
     private boolean takeChanges(ChangesReply.Page page) {
         if (position == null) {
-            setPosition(page.index(), page.term(), page.timestampMillis());
+            setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
             if (!isOfThisHistory(earlier.get())) {
                 return false;
             }
@@ -157,6 +158,9 @@ final class PartitionReader {
         var entries = page.changes().entries().stream()
                 .filter(entry -> entry.index() <= position.getIndex())
                 .toList();
+        entries.stream()
+                .filter(entry -> entry.changes().hasSplit())
+                .forEach(entry -> end.putSplits(entry.changes().getSplit().getChild(), entry.index()));
         if (!entries.isEmpty()) {
             for (var response : WatchEvents.responses(partition.partition(), entries)) {
                 add(response.getEventsList());
@@ -208,7 +212,7 @@ final class PartitionReader {
         keepSnapshot(page.snapshot());
         if (position == null) {
             whole = true;
-            setPosition(page.index(), page.term(), page.timestampMillis());
+            setPosition(page.index(), page.term(), page.timestampMillis(), page.slots());
             begin(0);
         }
         checkSnapshot(page.index());
@@ -267,13 +271,13 @@ final class PartitionReader {
 
     // ---- records
 
-    private void setPosition(long atIndex, long term, long atMillis) {
+    private void setPosition(long atIndex, long term, long atMillis, SlotRange slots) {
         position = BackupPosition.newBuilder()
                 .setTableEpoch(partition.tableEpoch())
                 .setIndex(atIndex)
                 .setTerm(term)
                 .build();
-        timestampMillis = atMillis;
+        end.setTimestampMillis(atMillis).setFirstSlot(slots.first()).setLastSlot(slots.last());
     }
 
     private void checkSnapshot(long atIndex) {
@@ -303,10 +307,7 @@ final class PartitionReader {
     private void end() {
         ended = true;
         ready.add(BackupRecord.newBuilder()
-                .setEnd(BackupEnd.newBuilder()
-                        .setPosition(position)
-                        .setTimestampMillis(timestampMillis)
-                        .setEvents(events))
+                .setEnd(end.setPosition(position).setEvents(events))
                 .build());
     }
 }

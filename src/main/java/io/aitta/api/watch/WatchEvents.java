@@ -43,6 +43,8 @@ final class WatchEvents {
                 .setValue(change.getValue())
                 .setVersion(change.getVersion())
                 .setTo(change.getTo())
+                .setFirstSlot(change.getSlots().getFirst())
+                .setLastSlot(change.getSlots().getLast())
                 .setTimestampMillis(entry.getTimestampMillis())
                 .setPartition(partition)
                 .setIndex(index);

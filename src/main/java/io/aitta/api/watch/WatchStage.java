@@ -1,21 +1,22 @@
 package io.aitta.api.watch;
 
+import com.google.common.collect.Iterables;
 import io.aitta.api.ApiException;
 import io.aitta.api.MemoryBudget.Reservation;
+import io.aitta.api.Routing;
 import io.aitta.api.watch.WatchService.Watched;
-import io.aitta.common.PartitionId;
 import io.aitta.partition.replica.ChangeLog.Changes;
-import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeAccess.Response;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.WatchResponse;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Base64;
-import java.util.Optional;
-import java.util.TreeMap;
-import java.util.function.Function;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.apache.pekko.stream.Attributes;
 import org.apache.pekko.stream.Outlet;
 import org.apache.pekko.stream.SourceShape;
@@ -27,7 +28,8 @@ import org.apache.pekko.stream.stage.TimerGraphStageLogic;
 
 /**
  * One watch. It sends the changes of each partition in their order, and those of different partitions in the order of
- * their arrival.
+ * their arrival. It starts to follow a child when it has sent the parent's changes up to the split, which keeps the
+ * order for each key.
  *
  * <p>It requests changes from the partitions only while the client wants more, with one pending request for each
  * partition. So a slow client delays only itself. The changes that wait here take at most about twice
@@ -47,19 +49,17 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
     private final Outlet<WatchResponse> out = Outlet.create("Watch.out");
     private final Watched watched;
     private final ChangeAccess changes;
-    private final Function<Watched, Optional<ApiException>> gone;
+    private final Routing routing;
     private final Reservation memory;
 
     /**
-     * @param gone returns the error if the table was dropped, otherwise empty
      * @param memory takes the charge for the changes that wait here; the caller closes it
      */
-    WatchStage(
-            Watched watched, ChangeAccess changes, Function<Watched, Optional<ApiException>> gone, Reservation memory) {
+    WatchStage(Watched watched, ChangeAccess changes, Routing routing, Reservation memory) {
         this.memory = memory;
         this.watched = watched;
         this.changes = changes;
-        this.gone = gone;
+        this.routing = routing;
     }
 
     @Override
@@ -74,11 +74,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
     /** The progress of the watch in one partition. */
     private static final class PartitionWatch {
-        final PartitionId id;
-        /** Changes up to this index were sent. */
-        long index;
-        /** Changes after this index are still kept. Older ones are forgotten. */
-        long oldestAfter;
+        /** Changes up to here were sent. */
+        WatchPosition position;
         /** The pending request to the partition; null if there is none. */
         ChangeAccess.Asked pending;
         /** The number of the last request. Responses to earlier ones are ignored. */
@@ -86,15 +83,18 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         /** Changes that were not sent yet. */
         Changes news;
 
-        PartitionWatch(PartitionId id) {
-            this.id = id;
+        PartitionWatch(WatchPosition position) {
+            this.position = position;
         }
     }
 
     private record Arrival(PartitionWatch watch, int request, Response reply) {}
 
     private final class Logic extends TimerGraphStageLogic {
-        private final PartitionWatch[] watches;
+        private final WatchLocator locator = new WatchLocator(changes, routing, watched.table());
+        /** In the order of their slots. Empty while the watch is being located. */
+        private final List<PartitionWatch> watches = new ArrayList<>();
+
         private final AsyncCallback<Arrival> arrivals = createAsyncCallback(this::arrived);
         /** Partitions with changes to send, in the order in which these arrived. */
         private final ArrayDeque<PartitionWatch> ready = new ArrayDeque<>();
@@ -104,10 +104,6 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         private long partsBytes;
         /** Responses with one partition's changes that are not sent yet. The last one may carry the token. */
         private final ArrayDeque<WatchResponse> parts = new ArrayDeque<>();
-        /** The number of partitions whose position is not known yet. */
-        private int unplaced;
-        /** Whether some requested changes are no longer kept. Valid when the positions of all partitions are known. */
-        private boolean expired;
 
         private boolean tokenOwed;
         private boolean tokenDue;
@@ -116,7 +112,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         Logic() {
             super(WatchStage.this.shape());
-            watches = watched.partitions().stream().map(PartitionWatch::new).toArray(PartitionWatch[]::new);
+
             setHandler(out, new AbstractOutHandler() {
                 @Override
                 public void onPull() {
@@ -127,36 +123,29 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         @Override
         public void preStart() {
-            watched.from().ifPresent(token -> {
-                for (var watch : watches) {
-                    watch.index = token.indexes().get(watch.id.partition());
+            var from = watched.from().map(WatchToken::positions);
+            whenLocated(from.map(locator::retained).orElseGet(() -> locator.newest(watched.slots())), positions -> {
+                if (positions.equals(from.orElse(positions))) {
+                    follow(0, positions);
+                    tokenDue = true;
+                    proceed();
+                } else {
+                    failAsExpired(positions);
                 }
             });
-            memory.add((long) PARTITION_BYTES * watches.length);
-            requestPositions();
         }
 
         @Override
         public void postStop() {
-            for (var watch : watches) {
-                withdraw(watch);
-            }
+            locator.cancel();
+            watches.forEach(this::withdraw);
         }
 
         // ---- asking ---------------------------------------------------------------------------------------------
 
-        private void requestPositions() {
-            unplaced = watches.length;
-            for (var watch : watches) {
-                withdraw(watch);
-                int request = ++watch.request;
-                watch.pending = changes.where(watch.id, reply -> arrivals.invoke(new Arrival(watch, request, reply)));
-            }
-        }
-
         /** Requests changes from every partition that has none to send here and no pending request. */
         private void requestChanges() {
-            int maxBytes = Math.max(LEAST_REQUEST_BYTES, READ_AHEAD_BYTES / watches.length);
+            int maxBytes = Math.max(LEAST_REQUEST_BYTES, READ_AHEAD_BYTES / watches.size());
             for (var watch : watches) {
                 if (readyBytes >= READ_AHEAD_BYTES) {
                     return;
@@ -164,8 +153,8 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
                 if (watch.pending == null && watch.news == null) {
                     int request = ++watch.request;
                     watch.pending = changes.changes(
-                            watch.id,
-                            watch.index,
+                            locator.id(watch.position.partition()),
+                            watch.position.index(),
                             watched.span(),
                             maxBytes,
                             reply -> arrivals.invoke(new Arrival(watch, request, reply)));
@@ -188,14 +177,11 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
             }
             watch.pending = null;
             if (arrival.reply() instanceof Response.Rejected rejected) {
-                fail(rejected.rejection());
-            } else if (arrival.reply() instanceof Response.Kept kept) {
-                if (unplaced > 0) {
-                    placed(watch, kept);
-                } else {
-                    expired = true;
-                    requestPositions();
-                }
+                failStage(locator.error(rejected.rejection()));
+            } else if (arrival.reply() instanceof Response.Kept) {
+                whenLocated(locator.retained(positions()), this::failAsExpired);
+                watches.forEach(this::withdraw);
+                watches.clear();
             } else if (arrival.reply() instanceof Response.Changed changed) {
                 take(watch, changed.changes());
             }
@@ -203,50 +189,35 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         // ---- beginning, and ending ------------------------------------------------------------------------------
 
-        private void placed(PartitionWatch watch, Response.Kept kept) {
-            watch.oldestAfter = kept.oldestAfter();
-            if (watched.from().isEmpty() && !expired) {
-                watch.index = kept.index();
-            }
-            if (--unplaced > 0) {
-                return;
-            }
-            for (var each : watches) {
-                expired |= each.index < each.oldestAfter;
-            }
-            if (expired) {
-                failStage(expiry());
-            } else {
-                tokenDue = true;
-                proceed();
-            }
+        private void whenLocated(CompletableFuture<List<WatchPosition>> located, Consumer<List<WatchPosition>> then) {
+            AsyncCallback<Runnable> inStage = createAsyncCallback(Runnable::run);
+            located.whenComplete((positions, failure) -> inStage.invoke(
+                    failure == null ? () -> then.accept(positions) : () -> failStage(ApiException.of(failure))));
         }
 
-        private ApiException expiry() {
-            var oldest = new TreeMap<Integer, Long>();
-            for (var watch : watches) {
-                oldest.put(watch.id.partition(), Math.max(watch.index, watch.oldestAfter));
-            }
+        private void follow(int place, List<WatchPosition> positions) {
+            watches.addAll(place, positions.stream().map(PartitionWatch::new).toList());
+            memory.add((long) PARTITION_BYTES * positions.size());
+        }
+
+        private List<WatchPosition> positions() {
+            return watches.stream().map(watch -> watch.position).toList();
+        }
+
+        private void failAsExpired(List<WatchPosition> oldest) {
             var token = new WatchToken(watched.table(), oldest).encode().toByteArray();
-            return ApiException.of(
+            failStage(ApiException.of(
                             ErrorReason.TOKEN_EXPIRED,
                             "some changes after this token are no longer kept; continue from oldest_token without them,"
                                     + " or read the keys again")
-                    .with("oldest_token", Base64.getEncoder().encodeToString(token));
-        }
-
-        private void fail(Rejection rejection) {
-            var error = rejection.reason() == ErrorReason.PARTITION_NOT_FOUND
-                    ? gone.apply(watched)
-                    : Optional.<ApiException>empty();
-            failStage(error.orElseGet(() -> ApiException.of(rejection)));
+                    .with("oldest_token", Base64.getEncoder().encodeToString(token)));
         }
 
         // ---- sending --------------------------------------------------------------------------------------------
 
         private void take(PartitionWatch watch, Changes news) {
             if (news.entries().isEmpty()) {
-                watch.index = news.lookedAtTo();
+                watch.position = watch.position.at(news.lookedAtTo());
                 oweToken();
             } else {
                 watch.news = news;
@@ -267,7 +238,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         /** Sends changes if the client is ready for them, and requests more. */
         private void proceed() {
-            if (unplaced > 0 || !isAvailable(out)) {
+            if (watches.isEmpty() || !isAvailable(out)) {
                 return;
             }
             if (tokenDue && parts.isEmpty()) {
@@ -289,8 +260,21 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
         }
 
         private void begin(PartitionWatch watch) {
-            parts.addAll(WatchEvents.responses(watch.id.partition(), watch.news.entries()));
-            watch.index = watch.news.lookedAtTo();
+            var entries = watch.news.entries();
+            int split = Iterables.indexOf(entries, entry -> entry.changes().hasSplit());
+            if (split < 0) {
+                watch.position = watch.position.at(watch.news.lookedAtTo());
+            } else {
+                // Later entries are read again, unless all watched slots have left.
+                entries = entries.subList(0, split + 1);
+                var entry = entries.get(split);
+                follow(
+                        watches.indexOf(watch),
+                        watch.position.at(entry.index()).after(entry.changes().getSplit()));
+                watches.remove(watch);
+                memory.add(-PARTITION_BYTES);
+            }
+            parts.addAll(WatchEvents.responses(watch.position.partition(), entries));
             partsBytes = watch.news.bytes();
             readyBytes -= partsBytes;
             watch.news = null;
@@ -298,7 +282,7 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
 
         private boolean isTokenSensible() {
             boolean isTime = System.nanoTime() - tokenNanos >= TOKEN_INTERVAL.toNanos();
-            boolean isSmall = watches.length * Long.BYTES <= SMALL_TOKEN_BYTES;
+            boolean isSmall = watches.size() * Long.BYTES <= SMALL_TOKEN_BYTES;
             return isTime || isSmall && ready.isEmpty();
         }
 
@@ -306,12 +290,9 @@ final class WatchStage extends GraphStage<SourceShape<WatchResponse>> {
             tokenOwed = false;
             tokenDue = false;
             tokenNanos = System.nanoTime();
-            var indexes = new TreeMap<Integer, Long>();
-            for (var watch : watches) {
-                indexes.put(watch.id.partition(), watch.index);
-            }
+
             return response.toBuilder()
-                    .setToken(new WatchToken(watched.table(), indexes).encode())
+                    .setToken(new WatchToken(watched.table(), positions()).encode())
                     .build();
         }
 

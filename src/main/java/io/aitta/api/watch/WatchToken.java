@@ -6,27 +6,28 @@ import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.common.PartitionId;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.zip.CRC32C;
 
 /**
  * The position of a watch. Clients get it as opaque bytes: a version, a checksum of the rest and of the table's name,
- * the cluster, the table's epoch and partition count, and the log index of each watched partition. With these the node
+ * the cluster, the table's epoch, and a {@link WatchPosition} for each watched partition. With these the node
  * detects a token of another cluster or table, whose indexes would be meaningless here.
  *
- * @param indexes by partition; at least one
+ * @param positions at least one, for consecutive slots
  */
-record WatchToken(TableRoutes table, SortedMap<Integer, Long> indexes) {
-    private static final byte VERSION = 2;
+record WatchToken(TableRoutes table, List<WatchPosition> positions) {
+    private static final byte VERSION = 3;
     private static final int BODY_AT = 1 + Integer.BYTES;
 
     ByteString encode() {
@@ -35,14 +36,11 @@ record WatchToken(TableRoutes table, SortedMap<Integer, Long> indexes) {
         try {
             out.writeFixed32NoTag(table.clusterHash());
             out.writeUInt64NoTag(table.tableEpoch());
-            out.writeUInt32NoTag(table.partitions());
-            out.writeUInt32NoTag(indexes.size());
-            for (var place : indexes.entrySet()) {
-                // If the whole table is watched, the partition numbers are omitted.
-                if (indexes.size() < table.partitions()) {
-                    out.writeUInt32NoTag(place.getKey());
-                }
-                out.writeUInt64NoTag(place.getValue());
+            out.writeUInt32NoTag(positions.get(0).slots().first());
+            for (var position : positions) {
+                out.writeUInt32NoTag(position.partition());
+                out.writeUInt32NoTag(position.slots().last());
+                out.writeUInt64NoTag(position.index());
             }
             out.flush();
         } catch (IOException impossible) {
@@ -75,45 +73,47 @@ record WatchToken(TableRoutes table, SortedMap<Integer, Long> indexes) {
                         ErrorReason.PARTITION_NOT_FOUND,
                         "this node does not know the table of the token yet; try again, or ask another node");
             }
-            if (tableEpoch != table.tableEpoch() || in.readUInt32() != table.partitions()) {
+            if (tableEpoch != table.tableEpoch()) {
                 throw bad("it belongs to an earlier table of this name");
             }
-            return new WatchToken(table, indexes(in, table.partitions()));
+            return new WatchToken(table, positions(in));
         } catch (IOException cutOff) {
             throw bad("it is cut off");
         }
     }
 
-    private static SortedMap<Integer, Long> indexes(CodedInputStream in, int partitions) throws IOException {
-        int count = in.readUInt32();
-        if (count < 1 || count > partitions) {
-            throw bad("it names " + Integer.toUnsignedString(count) + " partitions");
-        }
-        var indexes = new TreeMap<Integer, Long>();
-        for (int i = 0; i < count; i++) {
-            int partition = count < partitions ? in.readUInt32() : i;
+    /** The partitions may be newer than this node's topology. */
+    private static List<WatchPosition> positions(CodedInputStream in) throws IOException {
+        var positions = new ArrayList<WatchPosition>();
+        var named = new HashSet<Integer>();
+        int first = in.readUInt32();
+        do {
+            int partition = in.readUInt32();
+            int last = in.readUInt32();
             long index = in.readUInt64();
-            if (partition < 0 || partition >= partitions || index < 0 || indexes.put(partition, index) != null) {
+            boolean hasSlots = 0 <= first && first <= last && last < KeyHash.SLOTS;
+            if (!hasSlots || partition < 0 || partition >= KeyHash.BUCKETS || index < 0 || !named.add(partition)) {
                 throw bad("it points outside of the table");
             }
-        }
-        if (!in.isAtEnd()) {
-            throw bad("it is too long");
-        }
-        return indexes;
+            positions.add(new WatchPosition(partition, new SlotRange(first, last), index));
+            first = last + 1;
+        } while (!in.isAtEnd());
+        return positions;
     }
 
-    /** @throws ApiException with BAD_TOKEN if one of these partitions is missing in the token */
-    WatchToken only(List<PartitionId> wanted) {
-        var some = new TreeMap<Integer, Long>();
-        for (var partition : wanted) {
-            var index = indexes.get(partition.partition());
-            if (index == null) {
-                throw bad("it belongs to a watch of fewer partitions");
-            }
-            some.put(partition.partition(), index);
+    /** @throws ApiException with BAD_TOKEN if the token lacks some of these slots */
+    WatchToken only(SlotRange wanted) {
+        var covered = new SlotRange(
+                positions.get(0).slots().first(),
+                positions.get(positions.size() - 1).slots().last());
+        if (!covered.contains(wanted)) {
+            throw bad("it belongs to a watch of other keys");
         }
-        return new WatchToken(table, some);
+        return new WatchToken(
+                table,
+                positions.stream()
+                        .flatMap(position -> position.within(wanted).stream())
+                        .toList());
     }
 
     private static int checksum(TableRoutes table, byte[] body) {

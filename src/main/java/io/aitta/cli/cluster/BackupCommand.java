@@ -197,7 +197,8 @@ final class BackupCommand extends CommandGroup {
             footerHeading =
                     """
             JSON: {"number","cluster",..as in 'backup list'..,"tables":[{"name","epoch","partitions",\
-            "replicas","events","bytes","files":[{"partition","base","after_index","index",\
+            "sharded","replicas","events","bytes","files":[{"partition","slots","splits",\
+            "base","after_index","index",\
             "timestamp_millis","events","bytes","crc32c"}]}]}; base 0: the file holds everything
             """,
             footer = {"  aitta backup describe /backups/shop", "  aitta -o json backup describe /backups/shop 2"})
@@ -242,6 +243,7 @@ final class BackupCommand extends CommandGroup {
                     .put("name", table.name())
                     .put("epoch", table.epoch())
                     .put("partitions", table.partitions())
+                    .put("sharded", table.sharded())
                     .put("replicas", table.replicas())
                     .put("events", table.events())
                     .put("bytes", table.bytes());

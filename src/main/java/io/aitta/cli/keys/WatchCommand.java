@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
         footerHeading =
                 """
         JSON: a line for each change: {"kind","key","key_encoding","value","encoding","version","expires_at_millis",
-          "to","timestamp_millis","partition","index","token"}, those that apply
+          "to","first_slot","last_slot","timestamp_millis","partition","index","token"}, those that apply
         """,
         footer = {
             "  aitta watch                              all of the table",
@@ -137,6 +137,8 @@ final class WatchCommand extends CliCommand {
         change.expiresAt().ifPresent(at -> json.put("expires_at_millis", at.toEpochMilli()));
         if (change.kind() == Change.Kind.RANGE_DELETED) {
             Values.putKey(json, "to", change.to());
+            json.put("first_slot", change.slots().first())
+                    .put("last_slot", change.slots().last());
         }
         return json.put("timestamp_millis", change.timestamp().toEpochMilli())
                 .put("partition", change.partition())

@@ -256,10 +256,12 @@ public final class BulkReads {
                 ? Optional.<ChangeLog.Changes>empty()
                 : replica.changes().changes(query.after(), upTo, query.span(), Math.min(query.maxBytes(), MAX_BYTES));
         if (found.isPresent()) {
-            return new ChangesReply.Page(found.get(), index, upTo.getAppliedTerm(), upTo.getTimestampMillis());
+            return new ChangesReply.Page(
+                    found.get(), index, upTo.getAppliedTerm(), upTo.getTimestampMillis(), SlotRanges.of(upTo));
         }
         long keptAfter = replica.changes().keptAfter();
-        long applied = replica.appliedIndex();
-        return new ChangesReply.Kept(Math.min(keptAfter, applied), applied);
+        var now = replica.store().applyState();
+        return new ChangesReply.Kept(
+                Math.min(keptAfter, now.getAppliedIndex()), now.getAppliedIndex(), SlotRanges.of(now));
     }
 }

@@ -42,6 +42,11 @@ public final class ChangeLog {
 
     /** The changes of one entry in the span. */
     public record Changed(long index, StoredChanges changes) {
+        /** A split concerns all readers, whatever their span: it tells them where the changes of some keys continue. */
+        public boolean isRelevant() {
+            return changes.getChangesCount() > 0 || changes.hasSplit();
+        }
+
         /** The same entry with only its changes in a span. Of a removed range, only the part in the span is left. */
         public Changed within(KeySpan span) {
             if (span.equals(KeySpan.ALL)) {
@@ -101,7 +106,7 @@ public final class ChangeLog {
         long lookedAtTo = after;
         for (var entry : entries) {
             var inside = changesOf(entry).within(span);
-            if (inside.changes().getChangesCount() > 0) {
+            if (inside.isRelevant()) {
                 bytes += inside.changes().getSerializedSize();
                 if (bytes > maxBytes && !found.isEmpty()) {
                     break;
@@ -118,6 +123,9 @@ public final class ChangeLog {
         if (entry.command() instanceof Command.Data data) {
             var effects = EffectsCodec.decode(data.batch());
             changes.setTimestampMillis(effects.getTimestampMillis()).addAllChanges(EffectsCodec.forWatchers(effects));
+            if (effects.hasSplit()) {
+                changes.setSplit(effects.getSplit());
+            }
         }
         return new Changed(entry.index().value(), changes.build());
     }

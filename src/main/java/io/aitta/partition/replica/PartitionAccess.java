@@ -234,11 +234,13 @@ public interface PartitionAccess {
          * @param index the index up to which the replica had applied the log
          * @param term the term of the entry at that index
          * @param timestampMillis when the newest data at that index was ordered, on the primary's clock
+         * @param slots those that the partition owned at that index
          */
-        record Page(ChangeLog.Changes changes, long index, long term, long timestampMillis) implements ChangesReply {}
+        record Page(ChangeLog.Changes changes, long index, long term, long timestampMillis, SlotRange slots)
+                implements ChangesReply {}
 
         /** Only the changes after {@code oldestAfter} and up to {@code index} are retained, not the requested ones. */
-        record Kept(long oldestAfter, long index) implements ChangesReply {}
+        record Kept(long oldestAfter, long index, SlotRange slots) implements ChangesReply {}
     }
 
     /** Reads changes from a replica's binlog, for watches and incremental backups. */

@@ -1,6 +1,7 @@
 package io.aitta.partition.watch;
 
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.ChangeLog;
 import io.aitta.partition.replica.PartitionAccess;
@@ -24,8 +25,9 @@ public interface ChangeAccess {
          *
          * @param oldestAfter the oldest {@code afterIndex} that is accepted
          * @param index the index up to which the responding replica has applied the log
+         * @param slots those that the partition owned at that index
          */
-        record Kept(long oldestAfter, long index) implements Response {}
+        record Kept(long oldestAfter, long index, SlotRange slots) implements Response {}
 
         /**
          * PARTITION_NOT_FOUND; NO_QUORUM if, for a while, no replica could be reached that gets new entries; NO_PRIMARY if there was

@@ -225,7 +225,7 @@ final class ChangeTail {
 
     private void take(ChangeRequest request, ChangesReply reply) {
         if (reply instanceof ChangesReply.Kept kept) {
-            request.respond(new Response.Kept(kept.oldestAfter(), kept.index()));
+            request.respond(new Response.Kept(kept.oldestAfter(), kept.index(), kept.slots()));
             return;
         }
         var changes = ((ChangesReply.Page) reply).changes();

@@ -74,7 +74,7 @@ final class ChangeWaiters {
             var news = recent.stream()
                     .filter(entry -> entry.index() > request.after)
                     .map(entry -> entry.within(request.span))
-                    .filter(entry -> entry.changes().getChangesCount() > 0)
+                    .filter(Changed::isRelevant)
                     .toList();
             if (!news.isEmpty()) {
                 request.respond(new ChangeAccess.Response.Changed(limited(news, tail, request.maxBytes)));
@@ -128,7 +128,9 @@ final class ChangeWaiters {
         remember(news);
         if (!news.entries().isEmpty()) {
             var touched = new LinkedHashSet<>(ranges.keySet());
-            if (!keys.isEmpty()) {
+            if (news.entries().stream().anyMatch(entry -> entry.changes().hasSplit())) {
+                touched.addAll(keys.keySet());
+            } else if (!keys.isEmpty()) {
                 news.entries().forEach(entry -> entry.changes().getChangesList().forEach(change -> {
                     if (change.getKind() == Change.Kind.RANGE_DELETED) {
                         var range = new KeySpan(change.getKey(), change.getTo());
@@ -169,7 +171,7 @@ final class ChangeWaiters {
         }
         var inSpan = news.entries().stream()
                 .map(entry -> entry.within(span))
-                .filter(entry -> entry.changes().getChangesCount() > 0)
+                .filter(Changed::isRelevant)
                 .toList();
         if (inSpan.isEmpty()) {
             return;

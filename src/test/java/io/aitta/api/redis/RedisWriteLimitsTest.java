@@ -3,8 +3,10 @@ package io.aitta.api.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.aitta.Await;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.FakeChanges;
+import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.Routing;
 import io.aitta.common.NodeId;
@@ -21,6 +23,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -115,6 +118,42 @@ class RedisWriteLimitsTest {
         var reply = client.call("MSET", "a", "1", "b", "2");
         assertThat(client.call("GET", "b")).isEqualTo("2");
         assertThat((String) reply).startsWith("-UNKNOWN");
+    }
+
+    /** The key "a" moves from partition 15 to 16. The second command is read while the parent has the first. */
+    @ParameterizedTest
+    @CsvSource({"SET a 1, 12", "FLUSHDB, 2"})
+    void aMisroutedWriteIsNotOvertakenAtTheChild(String first, String expected) {
+        var atParent = new CompletableFuture<WriteReply>();
+        open.partitions.onWrite =
+                (partition, operation) -> partition.partition() == 15 && tries.incrementAndGet() == 1 ? atParent : null;
+        client.write(first + "\r\n");
+        Await.until("the parent has the write", () -> tries.get() == 1);
+        open.topology.splitAt(15, 15_424);
+        client.write("APPEND a 2\r\nGET a\r\n");
+        Await.pass(Duration.ofMillis(100));
+        atParent.complete(FakePartitions.MISROUTED);
+        assertThat(List.of(client.reply(), client.reply(), client.reply())).endsWith(expected);
+        assertThat(open.partitions.writes)
+                .filteredOn(write -> write.partition().partition() == 16)
+                .hasSize(2);
+    }
+
+    @Test
+    void aDeletionIsOneOperationUnlessItReadsTooMuch() {
+        var command = new ArrayList<>(List.of("DEL"));
+        String value = "v".repeat(500_000);
+        while (command.size() <= 140) {
+            command.add("{t}" + command.size());
+            client.call("SET", command.get(command.size() - 1), value);
+        }
+        open.partitions.writes.clear();
+        assertThat(client.call("DEL", "{t}1", "{t}2")).isEqualTo(2L);
+        assertThat(open.partitions.writes).hasSize(1);
+        client.write(String.join(" ", command) + "\r\nSET {t}3 new\r\nGET {t}3\r\n");
+        assertThat(List.of(client.reply(), client.reply(), client.reply()))
+                .startsWith(138L)
+                .endsWith("new");
     }
 
     /** This node's clock is two minutes ahead of the others. PartitionAccess.nowMillis() knows the right time. */

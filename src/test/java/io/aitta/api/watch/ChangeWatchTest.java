@@ -1,5 +1,6 @@
 package io.aitta.api.watch;
 
+import static io.aitta.api.Requests.utf8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -11,6 +12,7 @@ import io.aitta.api.Rejections;
 import io.aitta.api.StreamReader;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.v1.ErrorReason;
@@ -321,6 +323,72 @@ class ChangeWatchTest {
         open.changes.rejectAll(ErrorReason.PARTITION_NOT_FOUND);
         Eventually.holds(() -> assertThat(other.failure).isNotNull());
         new Rejections(other.failure).with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
+    }
+
+    /** The key "a" has slot 15495, which moves from partition 15 to 16 and then to 17. */
+    @Test
+    void watches_and_tokens_follow_splits_that_the_node_has_not_heard_of() {
+        var ofKey = WatchRequest.newBuilder().setKey(utf8("a"));
+        var table = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
+        table.stands();
+        var before = table.lastToken();
+        open.changes.set(partition(15), "a", utf8("1"));
+        open.changes.split(partition(15), partition(16), 15_424);
+        open.changes.set(partition(16), "a", utf8("2"));
+        open.changes.split(partition(16), partition(17), 15_488);
+        open.changes.set(partition(17), "a", utf8("3"));
+        Eventually.holds(() -> assertThat(table.values()).containsExactly("1", "2", "3"));
+        Eventually.holds(() -> assertThat(table.lastToken().isEmpty()).isFalse());
+        var after = table.lastToken();
+        table.cancel();
+
+        // This no longer concerns the key.
+        open.changes.apply(
+                partition(15),
+                Change.newBuilder()
+                        .setKind(Change.Kind.RANGE_DELETED)
+                        .setKey(utf8("a"))
+                        .build());
+        open.changes.set(partition(17), "a", utf8("4"));
+        var early = watch(ofKey.setToken(before), Integer.MAX_VALUE);
+        var late = watch(ofKey.setToken(after), Integer.MAX_VALUE);
+        Eventually.holds(() -> assertThat(early.values()).containsExactly("1", "2", "3", "4"));
+        Eventually.holds(() -> assertThat(late.values()).containsExactly("4"));
+        Eventually.holds(() -> assertThat(open.changes.watched()).containsExactly(partition(17)));
+    }
+
+    @Test
+    void a_watch_starts_while_the_topology_and_the_logs_disagree() {
+        open.topology.splitAt(15, 15_424);
+        open.changes.owns(partition(15), SlotRange.evenPart(15, PARTITIONS));
+        open.changes.split(partition(0), partition(17), 512);
+        var watcher = watch(WatchRequest.newBuilder(), Integer.MAX_VALUE);
+        Eventually.holds(() -> assertThat(open.topology.listeners)
+                .as("requests that wait for routes")
+                .isNotEmpty());
+        open.topology.splitAt(0, 512);
+        watcher.stands();
+        open.changes.set(partition(15), "a", utf8("1"));
+        open.changes.split(partition(15), partition(16), 15_424);
+        open.changes.set(partition(16), "a", utf8("2"));
+        Eventually.holds(() -> assertThat(watcher.values()).containsExactly("1", "2"));
+        Eventually.holds(() -> assertThat(open.changes.waiting()).isEqualTo(PARTITIONS + 2));
+    }
+
+    @Test
+    void the_oldest_token_includes_a_child_whose_split_entry_was_purged() {
+        var first = watch(WatchRequest.newBuilder(), 1);
+        first.stands();
+        open.changes.split(partition(15), partition(16), 15_424);
+        open.topology.splitAt(15, 15_424);
+        open.changes.forgetUpTo(partition(15), 1);
+        var late = watch(WatchRequest.newBuilder().setToken(first.lastToken()), 1);
+        Eventually.holds(() -> assertThat(late.failure).isNotNull());
+        var oldest = Base64.getDecoder()
+                .decode(OpenServer.detail(late.failure, ErrorInfo.class).getMetadataOrThrow("oldest_token"));
+        open.changes.set(partition(16), "a", utf8("1"));
+        var again = watch(WatchRequest.newBuilder().setToken(ByteString.copyFrom(oldest)), Integer.MAX_VALUE);
+        Eventually.holds(() -> assertThat(again.values()).containsExactly("1"));
     }
 
     private void rejected(WatchRequest.Builder request, Code code, String reason) {

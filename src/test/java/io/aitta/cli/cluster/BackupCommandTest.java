@@ -8,18 +8,15 @@ import io.aitta.cli.tools.backup.BackupCreator;
 import io.aitta.cli.tools.backup.BackupDirectory;
 import io.aitta.cli.tools.backup.BackupSource;
 import io.aitta.client.transport.GrpcProxy;
-import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateTableResponse;
-import io.aitta.proto.v1.Table;
-import io.aitta.proto.v1.Topology;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
 import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import java.nio.file.Path;
-import java.time.Instant;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -30,7 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A directory with a backup of one table, which has no partitions. */
+/** A directory with a backup of one empty table, which was dropped afterwards. */
 @Timeout(60)
 class BackupCommandTest extends SingleNodeFixture {
     /** The time that the last call of each method had, in minutes. */
@@ -46,45 +43,31 @@ class BackupCommandTest extends SingleNodeFixture {
 
     @BeforeEach
     void backUp() throws Exception {
-        var source = new BackupSource() {
-            @Override
-            public Topology topology() {
-                return Topology.newBuilder()
-                        .addTables(Table.newBuilder().setName("users").setReplicas(3))
-                        .build();
-            }
-
-            @Override
-            public Instant now() {
-                return Instant.now();
-            }
-
-            @Override
-            public Reading read(Table table, int partition, Optional<BackupPosition> after) {
-                throw new IllegalStateException("there are no partitions");
-            }
-        };
-        var options = new BackupCreator.Options(Optional.empty(), false, false);
+        createTable("users", 1);
+        var source = BackupSource.of(aitta.client(), Duration.ofSeconds(30));
+        var options = new BackupCreator.Options(Optional.of("users"), false, false);
         new BackupCreator(new BackupDirectory(dir), source, options, now -> {}, trouble -> {}).run();
+        dropTable("users");
     }
 
     @Test
     void verifyEndsItsProgressWithTheTotal() {
         var result = shell.run("backup", "verify", dir.toString(), "--progress");
-        result.prints("1 backup, 0 files, 0 B: no corruption found\n");
-        assertThat(result.err()).startsWith("0 rows  0.0 MiB").hasLineCount(1);
+        assertThat(result.status()).isZero();
+        assertThat(result.out()).matches("1 backup, 1 file, \\d+ B: no corruption found\n");
+        assertThat(result.err()).matches("1 rows?  0.0 MiB.*\n");
     }
 
     /** The first call to a node gets a short time in any case, so the node is asked for something else before. */
     @Test
     void theTimeoutAppliesToAllRequestsToTheCluster() {
-        // The node would reject a table without partitions.
+        // Saves the time of creating the table.
         proxy.stub(CreateTableRequest.class, CreateTableResponse.getDefaultInstance());
         var result = shell.withInput("table list\nbackup create " + dir + " -t nosuch\nrestore " + dir + "\n")
                 .run("--timeout", "10m", "repl");
         assertThat(result.err())
                 .contains("there is no table 'nosuch' in this cluster")
-                .hasLineCount(2);
+                .hasLineCount(1);
         assertThat(result.out()).contains("restored 0 keys");
         for (String request : new String[] {"GetTopology", "ListTables", "ListNodes"}) {
             assertThat(minutes.get("aitta.v1.Admin/" + request)).as(request).isPositive();

@@ -61,8 +61,8 @@ class ScanMessagesTest {
         var change = Change.newBuilder().setKey(utf8("k")).setValue(utf8("v"));
         var entry = new ChangeLog.Changed(
                 4, StoredChanges.newBuilder().addChanges(change).build());
-        survives(new ChangesReply.Page(new ChangeLog.Changes(List.of(entry), 5), 6, 7, 8));
-        survives(new ChangesReply.Kept(1, 2));
+        survives(new ChangesReply.Page(new ChangeLog.Changes(List.of(entry), 5), 6, 7, 8, new SlotRange(64, 127)));
+        survives(new ChangesReply.Kept(1, 2, SlotRange.ALL));
         survives(new CountReply.Counted(new ReplicaStore.Estimate(1, 2, true), 3));
         survives(new Rejection(ErrorReason.OVERLOADED, "sentence"));
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeReplicas;
@@ -103,7 +104,7 @@ class ChangeTailTest {
         for (int i = 0; i < 50; i++) {
             store.set("k" + i, "v");
         }
-        assertThat(where(n1)).isEqualTo(new ChangeAccess.Response.Kept(0, 50));
+        assertThat(where(n1)).isEqualTo(new ChangeAccess.Response.Kept(0, 50, SlotRange.ALL));
         var all = new Follower(n1.access, P, 0, KeySpan.ALL);
         var half = new Follower(n1.access, P, 25, KeySpan.ALL);
         var none = new Follower(n1.access, P, 50, KeySpan.ALL);
@@ -161,7 +162,7 @@ class ChangeTailTest {
         }
         store.forgetUpTo(12);
         var late = new Follower(n1.access, P, 11, KeySpan.ALL);
-        await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(12, 20)));
+        await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(12, 20, SlotRange.ALL)));
         var inTime = new Follower(n1.access, P, 12, KeySpan.ALL);
         await(() -> assertThat(inTime.indexes()).isEqualTo(upTo(20).subList(12, 20)));
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.partition.replica.FakeReplicaStore;
 import io.aitta.partition.replica.FakeStore;
@@ -183,7 +184,7 @@ class StoredChangesTest {
         binlog.forgetUpTo(oldest);
         for (var node : List.of(here, elsewhere)) {
             var late = new Follower(node.access, P, 0, KeySpan.ALL);
-            await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(oldest, 300)));
+            await(() -> assertThat(late.ended).isEqualTo(new ChangeAccess.Response.Kept(oldest, 300, SlotRange.ALL)));
             var rest = new Follower(node.access, P, oldest, KeySpan.ALL);
             await(() -> assertThat(rest.after).isEqualTo(300));
         }

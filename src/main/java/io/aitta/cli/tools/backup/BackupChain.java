@@ -8,10 +8,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 
 /**
- * Finds the files needed to restore a partition: a full backup, followed by incremental ones.
+ * Finds the files needed to restore a partition: a full backup, followed by incremental ones. For a
+ * partition that was split off, the first ones may be its ancestors'.
  *
  * @param manifests those of all backups in a directory, by ascending number
  */
@@ -42,9 +45,10 @@ record BackupChain(List<Manifest> manifests) {
 
     /** Returns the base file of an incremental link. */
     private Link before(Link link) {
-        return files(link.table().name(), link.table().epoch(), link.file().partition())
-                .filter(before -> before.number() == link.file().base()
-                        && before.file().index() == link.file().afterIndex())
+        var file = link.file();
+        return files(link.table().name(), link.table().epoch(), number -> number == file.base())
+                .filter(before -> before.file() != file
+                        && before.file().indexOf(file.partition()).equals(OptionalLong.of(file.afterIndex())))
                 .findFirst()
                 .orElseThrow(() -> new Corrupt(name(link) + " of backup " + link.number() + " needs the data of backup "
                         + link.file().base() + ", which is missing or was replaced"));
@@ -56,13 +60,13 @@ record BackupChain(List<Manifest> manifests) {
      *
      * @throws BackupException if the backups do not have this state
      */
-    List<Link> until(Manifest manifest, TableBackup table, int partition, long untilMillis) {
-        var links = of(new Link(manifest.number(), table, table.files().get(partition)));
+    List<Link> until(Manifest manifest, TableBackup table, PartitionFile file, long untilMillis) {
+        var links = of(new Link(manifest.number(), table, file));
         while (links.get(0).file().timestampMillis() > untilMillis) {
             // The full backup is too new, and so are the changes after it. An older one is needed.
             Link tooNew = links.get(0);
-            Link older = files(table.name(), table.epoch(), partition)
-                    .filter(link -> link.number() < tooNew.number())
+            Link older = files(table.name(), table.epoch(), number -> number < tooNew.number())
+                    .filter(link -> link.file().slots().contains(file.slots()))
                     .reduce((one, newer) -> newer)
                     .orElseThrow(() -> new BackupException(name(tooNew) + ": the oldest backup is of "
                             + Instant.ofEpochMilli(tooNew.file().timestampMillis()) + ", which is after "
@@ -98,17 +102,17 @@ record BackupChain(List<Manifest> manifests) {
      * @param epoch the epoch in which the table was created
      */
     Optional<Link> newest(String table, long epoch, int partition) {
-        return files(table, epoch, partition).reduce((one, newer) -> newer);
+        return files(table, epoch, number -> true)
+                .filter(link -> link.file().partition() == partition)
+                .reduce((one, newer) -> newer);
     }
 
-    /** Returns the files of a partition in all backups, the oldest first. */
-    private Stream<Link> files(String name, long epoch, int partition) {
+    /** Returns the files of a table in the backups with certain numbers, the oldest first. */
+    private Stream<Link> files(String name, long epoch, IntPredicate numbers) {
         return manifests.stream()
-                .flatMap(manifest -> manifest
-                        .table(name, epoch)
-                        .map(table ->
-                                new Link(manifest.number(), table, table.files().get(partition)))
-                        .stream());
+                .filter(manifest -> numbers.test(manifest.number()))
+                .flatMap(manifest -> manifest.table(name, epoch).stream().flatMap(table -> table.files().stream()
+                        .map(file -> new Link(manifest.number(), table, file))));
     }
 
     private static String name(Link link) {

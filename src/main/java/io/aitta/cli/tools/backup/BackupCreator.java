@@ -5,21 +5,26 @@ import io.aitta.cli.tools.backup.BackupDirectory.Begun;
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
 import io.aitta.client.AittaException;
+import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /**
  * Creates one backup, with a file for each partition. If the directory has an earlier backup of the partition and the
@@ -133,25 +138,14 @@ public final class BackupCreator {
     private Manifest copy(Path partial, Begun begun) throws IOException {
         int number = BackupDirectory.numberOf(partial);
         var earlier = new BackupChain(begun.full() ? List.of() : directory.manifests());
-        var tables = present(begun);
-        progress.begin(tables.stream().mapToInt(Table::getPartitions).sum());
-        var copied = new ArrayList<TableBackup>();
+        List<TableBackup> copied;
         var pool = Executors.newFixedThreadPool(PARALLEL, work -> {
             var thread = new Thread(work, "aitta-backup");
             thread.setDaemon(true);
             return thread;
         });
         try {
-            var results = new ArrayDeque<Future<PartitionFile>>();
-            tables.forEach(table -> IntStream.range(0, table.getPartitions())
-                    .forEach(partition -> results.add(pool.submit(() -> file(partial, table, partition, earlier)))));
-            for (Table table : tables) {
-                var files = new ArrayList<PartitionFile>();
-                while (files.size() < table.getPartitions()) {
-                    files.add(await(results.remove()));
-                }
-                copied.add(TableBackup.of(table, files));
-            }
+            copied = new Run(partial, begun, earlier, pool).copyAll();
         } finally {
             copies.stop();
             end(pool);
@@ -163,8 +157,7 @@ public final class BackupCreator {
     }
 
     /** Returns the current state of the tables with which the backup was started. */
-    private List<Table> present(Begun begun) {
-        var topology = source.topology();
+    private static List<Table> present(Begun begun, Topology topology) {
         if (!topology.getClusterId().equals(begun.clusterId())) {
             throw new BackupException("the backup started in cluster " + begun.clusterId() + ", and this is cluster "
                     + topology.getClusterId() + "; leave out --resume to start a new backup");
@@ -179,14 +172,76 @@ public final class BackupCreator {
                 .toList();
     }
 
+    /**
+     * Copies partitions until each table has a file for every slot. Parents come before their children, because a
+     * parent's file tells whether it still includes a child, and where the child's changes begin.
+     */
+    private final class Run {
+        private final Path partial;
+        private final Begun begun;
+        private final BackupChain earlier;
+        private final ExecutorService pool;
+        private final Map<String, SortedMap<Integer, PartitionFile>> files = new HashMap<>();
+
+        Run(Path partial, Begun begun, BackupChain earlier, ExecutorService pool) {
+            this.partial = partial;
+            this.begun = begun;
+            this.earlier = earlier;
+            this.pool = pool;
+            begun.tables().forEach(table -> files.put(table.name(), new TreeMap<>()));
+        }
+
+        List<TableBackup> copyAll() throws IOException {
+            long progressNanos = System.nanoTime();
+            while (true) {
+                var topology = source.topology();
+                var tables = present(begun, topology);
+                progress.begin(tables.stream().mapToInt(Table::getPartitions).sum());
+                var started = new LinkedHashMap<Partition, Future<PartitionFile>>();
+                tables.forEach(table -> topology.getPartitionsList().stream()
+                        .filter(partition -> partition.getTable().equals(table.getName()) && isDue(partition))
+                        .forEach(partition -> started.put(partition, start(table, partition))));
+                for (var copy : started.entrySet()) {
+                    files.get(copy.getKey().getTable()).put(copy.getKey().getPartition(), await(copy.getValue()));
+                    progressNanos = System.nanoTime();
+                }
+                var copied = tables.stream().map(this::backupOf).toList();
+                if (copied.stream().allMatch(TableBackup::hasAllSlots)) {
+                    return copied;
+                }
+                if (started.isEmpty()) {
+                    copies.awaitTopology(progressNanos);
+                }
+            }
+        }
+
+        private TableBackup backupOf(Table table) {
+            return TableBackup.of(table, List.copyOf(files.get(table.getName()).values()));
+        }
+
+        private boolean isDue(Partition partition) {
+            var done = files.get(partition.getTable());
+            return (!partition.hasParent() || done.containsKey(partition.getParent()))
+                    && done.values().stream().noneMatch(file -> file.slots().contains(partition.getFirstSlot()));
+        }
+
+        private Future<PartitionFile> start(Table table, Partition partition) {
+            int id = partition.getPartition();
+            var base = earlier.newest(table.getName(), table.getCreatedEpoch(), id)
+                    .or(() -> Optional.ofNullable(files.get(table.getName()).get(partition.getParent()))
+                            .filter(parent -> parent.splits().containsKey(id))
+                            .map(parent -> new Link(BackupDirectory.numberOf(partial), backupOf(table), parent)));
+            return pool.submit(() -> file(partial, table, id, base));
+        }
+    }
+
     /** Returns the file that an interrupted backup has completed, or reads the partition now. */
-    private PartitionFile file(Path partial, Table table, int partition, BackupChain earlier) throws IOException {
+    private PartitionFile file(Path partial, Table table, int partition, Optional<Link> base) throws IOException {
         Path file = partial.resolve(Manifest.fileName(table.getName(), table.getCreatedEpoch(), partition));
-        Optional<Link> base = earlier.newest(table.getName(), table.getCreatedEpoch(), partition);
         if (Files.exists(file)) {
             try (var reader = new ChunkReader(file)) {
                 return progress.partition(reader.summary(afterIndex -> base.filter(
-                                link -> link.file().index() == afterIndex)
+                                link -> link.file().indexOf(partition).equals(OptionalLong.of(afterIndex)))
                         .orElseThrow(() -> new BackupException("the earlier backup that this one needs is missing;"
                                 + " leave out --resume to start a new backup"))
                         .number()));

@@ -52,10 +52,8 @@ public final class BackupVerifier {
     }
 
     private void verify(BackupChain chain, Manifest manifest, TableBackup table) throws IOException {
-        if (table.files().size() != table.partitions()) {
-            problems.add(
-                    "backup " + manifest.number() + " holds " + table.files().size() + " of the " + table.partitions()
-                            + " partitions of table '" + table.name() + "'");
+        if (!table.hasAllSlots()) {
+            problems.add("backup " + manifest.number() + " lacks some partitions of table '" + table.name() + "'");
             return;
         }
         for (var file : table.files()) {

@@ -2,6 +2,8 @@ package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.BackupException.Corrupt;
+import io.aitta.common.KeyHash;
+import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.v1.Event;
 import java.io.IOException;
@@ -15,10 +17,11 @@ import org.rocksdb.RocksDBException;
  * Computes the rows of a partition from a full backup and later incremental ones. If there are changes, it uses a
  * temporary database on the local disk, and so needs little memory. Not thread-safe.
  *
+ * @param slots those of the partition. Files from before a split have the events of others too
  * @param untilMillis later changes are left out; in Unix milliseconds
  */
-record ChangeReplay(BackupDirectory directory, long untilMillis) {
-    /** Receives the rows of a partition: first the fields of hashes, then the keys. */
+record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis) {
+    /** Receives the rows of a partition: the elements of a collection come before its key. */
     @FunctionalInterface
     interface Rows {
         void row(Event row) throws IOException;
@@ -46,12 +49,19 @@ record ChangeReplay(BackupDirectory directory, long untilMillis) {
         try (var reader = ChunkReader.open(directory.file(link), link)) {
             for (var some = reader.next(); some != null; some = reader.next()) {
                 for (Event event : some) {
-                    if (BackupChain.isWithin(link, event.getTimestampMillis(), untilMillis)) {
+                    if (isInSlots(event) && BackupChain.isWithin(link, event.getTimestampMillis(), untilMillis)) {
                         events.row(event);
                     }
                 }
             }
         }
+    }
+
+    /** Slots are only ever divided, so a range deletion covers all of these or none. */
+    private boolean isInSlots(Event event) {
+        return event.getKind() == Event.Kind.KIND_RANGE_DELETED
+                ? slots.overlaps(new SlotRange(event.getFirstSlot(), event.getLastSlot()))
+                : slots.contains(KeyHash.slotOf(event.getKey().toByteArray()));
     }
 
     private void apply(ReplayedRows rows, Link link, Event event) throws IOException {

@@ -1,6 +1,8 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.common.ApiEnums;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupPosition;
@@ -9,7 +11,11 @@ import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.TableOptions;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.zip.CRC32C;
 
 /**
@@ -53,10 +59,10 @@ public record Manifest(
      * A table in a backup.
      *
      * @param epoch the epoch in which the table was created
-     * @param files one for each partition, in order
+     * @param files one for each partition, by their ids. Each slot is in one of them
      */
     public record TableBackup(
-            String name, long epoch, int partitions, int replicas, Options options, List<PartitionFile> files) {
+            String name, long epoch, boolean sharded, int replicas, Options options, List<PartitionFile> files) {
         public TableBackup {
             files = List.copyOf(files);
         }
@@ -65,16 +71,25 @@ public record Manifest(
             return new TableBackup(
                     table.getName(),
                     table.getCreatedEpoch(),
-                    table.getPartitions(),
+                    table.getSharded(),
                     table.getReplicas(),
                     Options.of(table.getOptions()),
                     files);
         }
 
+        public int partitions() {
+            return files.size();
+        }
+
+        boolean hasAllSlots() {
+            return new SlotMap(files.stream().collect(Collectors.toMap(PartitionFile::partition, PartitionFile::slots)))
+                    .isComplete();
+        }
+
         /** Returns a copy without the table's value size limit. */
         TableBackup withoutMaxValueBytes() {
             var unlimited = new Options(options.defaultTimeToLiveMillis(), options.defaultReadConsistency(), 0);
-            return new TableBackup(name, epoch, partitions, replicas, unlimited, files);
+            return new TableBackup(name, epoch, sharded, replicas, unlimited, files);
         }
 
         public long bytes() {
@@ -113,7 +128,10 @@ public record Manifest(
     /**
      * The file of one partition.
      *
-     * @param base the number of the base backup; 0 if the file is a full backup
+     * @param slots those that the partition owned at the end of the file. Changes before a split may be of others too
+     * @param splits for each child that was split off during the changes, the index of that entry
+     * @param base the number of the base backup; 0 if the file is a full backup. The first changes of a child
+     *     are based on its parent's file in the same backup
      * @param afterIndex the log index after which the changes start
      * @param index the log index at which the file ends
      * @param term the term of that entry
@@ -124,6 +142,8 @@ public record Manifest(
      */
     public record PartitionFile(
             int partition,
+            SlotRange slots,
+            Map<Integer, Long> splits,
             int base,
             long afterIndex,
             long index,
@@ -141,6 +161,8 @@ public record Manifest(
         static PartitionFile of(BackupBegin begin, int base, BackupEnd end, long bytes, CRC32C whole) {
             return new PartitionFile(
                     begin.getPartition(),
+                    new SlotRange(end.getFirstSlot(), end.getLastSlot()),
+                    new TreeMap<>(end.getSplitsMap()),
                     begin.getWhole() ? 0 : base,
                     begin.getAfterIndex(),
                     end.getPosition().getIndex(),
@@ -156,10 +178,18 @@ public record Manifest(
             return base == 0;
         }
 
-        BackupPosition position(long tableEpoch) {
+        /** Where the changes of this partition continue, or those of a child among its {@link #splits}. */
+        OptionalLong indexOf(int successor) {
+            if (successor == partition) {
+                return OptionalLong.of(index);
+            }
+            return splits.containsKey(successor) ? OptionalLong.of(splits.get(successor)) : OptionalLong.empty();
+        }
+
+        BackupPosition position(long tableEpoch, int successor) {
             return BackupPosition.newBuilder()
                     .setTableEpoch(tableEpoch)
-                    .setIndex(index)
+                    .setIndex(indexOf(successor).orElseThrow())
                     .setTerm(term)
                     .build();
         }

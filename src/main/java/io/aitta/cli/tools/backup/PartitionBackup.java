@@ -31,8 +31,9 @@ final class PartitionBackup {
     }
 
     private static final long LONGEST_PAUSE_MILLIS = 2_000;
-    /** The retryable rejection reasons. */
-    private static final Set<ErrorReason> AGAIN = Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED);
+    /** The retryable rejection reasons. BAD_PARTITIONS comes from a node that has not learned of a split yet. */
+    private static final Set<ErrorReason> AGAIN =
+            Set.of(ErrorReason.SCAN_EXPIRED, ErrorReason.TOKEN_EXPIRED, ErrorReason.BAD_PARTITIONS);
     /** The maximum number of attempts to read a partition. */
     private static final int MAX_TRIES = 100;
 
@@ -53,7 +54,7 @@ final class PartitionBackup {
 
     /** @param base only the changes since this file are copied, if the cluster still has them; empty for all data */
     PartitionFile copy(Table table, int partition, Optional<Link> base, Path file) throws IOException {
-        var after = base.map(link -> link.file().position(table.getCreatedEpoch()));
+        var after = base.map(link -> link.file().position(table.getCreatedEpoch(), partition));
         var attempts = new Attempts();
         var backoff = new Backoff(timeout.firstPause().toMillis(), LONGEST_PAUSE_MILLIS);
         for (int tries = 1; ; tries++) {
@@ -74,6 +75,14 @@ final class PartitionBackup {
             }
             pause(backoff.delay(attempts.retries++));
         }
+    }
+
+    /** Pauses before the topology is fetched again, unless that has been in vain for too long. */
+    void awaitTopology(long sinceNanos) {
+        if (System.nanoTime() - sinceNanos > timeout.retry().toNanos()) {
+            throw new BackupException("a partition was split, but the topology does not show it; --resume tries again");
+        }
+        pause(timeout.firstPause().toMillis());
     }
 
     private static boolean mayHelp(AittaException failure) {

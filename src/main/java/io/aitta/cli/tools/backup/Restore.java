@@ -3,6 +3,7 @@ package io.aitta.cli.tools.backup;
 import io.aitta.cli.tools.backup.BackupChain.Link;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
 import io.aitta.client.AittaException;
+import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Event;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,13 +11,14 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 
 /**
  * Restores tables to their state in a backup, or at a time between two backups. It first verifies all files that it
@@ -32,7 +34,7 @@ public final class Restore {
      * @param number the backup; empty for the newest, or the one that {@code untilMillis} needs
      * @param untilMillis leaves out later changes; in Unix milliseconds, by the clocks of the cluster that was backed
      *     up; empty if none
-     * @param partitions the number of partitions of new tables; empty to use the count from the backup
+     * @param partitions the number of partitions of new sharded tables; empty to use the count from the backup
      * @param overwrite whether to delete the data of existing tables first
      */
     public record Options(
@@ -65,7 +67,7 @@ public final class Restore {
     /** The progress of a restore. Rows are keys. */
     public record State(int partitionsDone, int partitions, long rows, long bytes) {}
 
-    private record Plan(TableBackup table, String as, List<List<Link>> partitions) {}
+    private record Plan(TableBackup table, String as, Map<SlotRange, List<Link>> partitions) {}
 
     private final BackupDirectory directory;
     private final RestoreTarget target;
@@ -151,9 +153,9 @@ public final class Restore {
         }
         var plans = new ArrayList<Plan>();
         for (TableBackup table : tables) {
-            var partitions = IntStream.range(0, table.partitions())
-                    .mapToObj(partition -> chain.until(manifest, table, partition, untilMillis))
-                    .toList();
+            var partitions = new LinkedHashMap<SlotRange, List<Link>>();
+            table.files()
+                    .forEach(file -> partitions.put(file.slots(), chain.until(manifest, table, file, untilMillis)));
             plans.add(new Plan(table, options.as().orElse(table.name()), partitions));
         }
         return plans;
@@ -166,7 +168,7 @@ public final class Restore {
                     + "' has data; --overwrite removes it first, --as restores" + " to another table");
         }
         for (Link link : new LinkedHashSet<>(
-                plan.partitions().stream().flatMap(List::stream).toList())) {
+                plan.partitions().values().stream().flatMap(List::stream).toList())) {
             ChunkReader.verify(directory.file(link), link);
             checkStopped();
         }
@@ -182,7 +184,7 @@ public final class Restore {
         int partitions;
         int replicas;
         if (existing.isEmpty()) {
-            partitions = options.partitions().orElse(table.partitions());
+            partitions = table.sharded() ? options.partitions().orElse(table.partitions()) : 1;
             replicas = Math.max(1, Math.min(table.replicas(), target.nodes()));
             target.create(plan.as(), table, partitions, replicas);
         } else {
@@ -201,11 +203,11 @@ public final class Restore {
     }
 
     private void write(Plan plan) throws IOException {
-        var replay = new ChangeReplay(directory, untilMillis);
-        for (var links : plan.partitions()) {
+        for (var partition : plan.partitions().entrySet()) {
+            var replay = new ChangeReplay(directory, partition.getKey(), untilMillis);
             Path scratch = Files.createTempDirectory("aitta-restore");
             try {
-                replay.run(links, scratch.resolve("partition"), row -> take(plan.as(), row));
+                replay.run(partition.getValue(), scratch.resolve("partition"), row -> take(plan.as(), row));
                 window.settle();
             } finally {
                 BackupDirectory.discard(scratch);

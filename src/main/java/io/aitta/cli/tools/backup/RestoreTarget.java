@@ -39,7 +39,7 @@ public interface RestoreTarget {
     /** Creates a table with the options from the backup. */
     void create(String name, TableBackup like, int partitions, int replicas);
 
-    /** Applies the options from the backup to a table. */
+    /** Applies the options from the backup to a table, and makes it sharded if the original was. */
     void alter(String name, TableBackup like);
 
     /** Removes all keys. */
@@ -98,6 +98,7 @@ public interface RestoreTarget {
             admin().createTable(CreateTableRequest.newBuilder()
                     .setName(name)
                     .setPartitions(partitions)
+                    .setSinglePartition(!like.sharded())
                     .setReplicas(replicas)
                     .setOptions(like.options().toProto())
                     .build());
@@ -106,6 +107,7 @@ public interface RestoreTarget {
         @Override
         public void alter(String name, TableBackup like) {
             admin().alterTable(AlterTableRequest.newBuilder()
+                    .setSharded(like.sharded())
                     .setName(name)
                     .setOptions(like.options().toProto())
                     .build());

@@ -109,7 +109,7 @@ class StoreSplitTest {
         }
         assertThatThrownBy(() -> Writes.read(parent, "foo")).isInstanceOf(WrongPartition.class);
         var fields = GetOperation.newBuilder();
-        fields.getRedisBuilder().getTableBuilder().setMaxNameBytes(100);
+        fields.getRedisBuilder().getTableBuilder().setMaxKeyBytes(100);
         fields.getRedisBuilder()
                 .addCommandsBuilder()
                 .addArguments(utf8("hgetall"))

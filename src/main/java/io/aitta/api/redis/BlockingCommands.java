@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.RedisException;
 import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.nio.charset.StandardCharsets;
@@ -12,6 +13,9 @@ import java.util.stream.IntStream;
 
 /** Plans commands that may block. An attempt runs the command without blocking, and replies nil if it finds nothing. */
 final class BlockingCommands {
+    /** Each key has a feed, and each attempt reads all keys. */
+    private static final int MAX_KEYS = 1024;
+
     private static final byte[] BEFORE_FIRST_ID = ascii("0-0");
 
     private BlockingCommands() {}
@@ -21,6 +25,9 @@ final class BlockingCommands {
         var blocking = command.blocking(request).orElse(null);
         if (blocking == null || request.isQueued) {
             return attempt;
+        }
+        if (blocking.keys().size() > MAX_KEYS) {
+            throw new RedisException("ERR a command can block on at most " + MAX_KEYS + " keys");
         }
         if (command.isRead()) {
             var newest = IntStream.range(request.size() - blocking.keys().size(), request.size())

@@ -233,6 +233,9 @@ final class WaitQueue {
             services.permissions().admit(waiter.request);
             waiter.attempt = BlockingCommands.attempt(waiter.request.in(routing.table(id.table())));
             waiter.attempt.steps().get(0).run = waiter.run;
+            waiter.takenSignals =
+                    waiter.queues.stream().filter(queue -> queue.isSignaled).toList();
+            waiter.takenSignals.forEach(queue -> queue.isSignaled = false);
             return true;
         } catch (RuntimeException rejected) {
             blocked.finish(waiter, () -> {
@@ -251,6 +254,9 @@ final class WaitQueue {
             boolean isNil =
                     step.error == null && step.outcome.hasRedis() && BlockingCommands.isNil(step.outcome.getRedis());
             isExhausted |= isNil;
+            if (!isNil) {
+                waiter.takenSignals.forEach(WaitQueue::signal);
+            }
             if (!isNil && !StepRunner.wasUnavailable(step)) {
                 blocked.finish(waiter, attempt::next);
             } else if (waiter.interruption != null) {

@@ -27,6 +27,8 @@ final class Waiter implements Plan {
     Plan onTimeout = Reply.NIL_ARRAY;
     /** The attempt in flight; null if there is none. It may have removed an element, so its outcome is always awaited. */
     Plan.Keyed attempt;
+    /** The queues whose signals the attempt has taken: it looks at all keys, so finding nothing settles them all. */
+    List<WaitQueue> takenSignals;
     /** The result if the attempt in flight finds nothing; null to keep waiting then. */
     Plan interruption;
 

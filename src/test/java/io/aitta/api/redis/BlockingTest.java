@@ -1,0 +1,46 @@
+package io.aitta.api.redis;
+
+import io.aitta.Await;
+import org.junit.jupiter.api.Test;
+
+class BlockingTest extends RedisNodeFixture {
+    private RespClient blocked(String... commands) {
+        long before = blockedClients();
+        var waiting = send(connect(), commands);
+        Await.until("the client blocks", () -> blockedClients() > before);
+        return waiting;
+    }
+
+    private long blockedClients() {
+        return ((String) client.call("CLIENT", "LIST"))
+                .lines()
+                .filter(line -> line.contains(" flags=b db=0 table=" + table + " "))
+                .count();
+    }
+
+    @Test
+    void clientsAreServedInOrderAndLaterCommandsWait() {
+        var first = blocked("BLPOP {q}a {q}b 0", "GET marker");
+        var second = blocked("BLMOVE {q}b {q}c LEFT LEFT 0");
+        var third = blocked("BLPOP {q}b 0");
+        var chained = blocked("BLPOP {q}c 0");
+
+        expect(send(client, "SET marker set", "RPUSH {q}b 1 2 3 4", "BLPOP {q}b 0"), "OK", "4", "[{q}b, 4]");
+        expect(first, "[{q}b, 1]", "set");
+        expect(second, "2");
+        expect(third, "[{q}b, 3]");
+        expect(chained, "[{q}c, 2]");
+    }
+
+    @Test
+    void aWaitEndsByTimeoutDisconnectOrUnblockWithoutTakingAnything() {
+        expect(send(client, "BLPOP q 0.01", "MULTI", "BLPOP q 0", "EXEC"), "null", "OK", "QUEUED", "[null]");
+        blocked("BLPOP q 0", "BLPOP q 0").close();
+        Await.until("the client is gone", () -> blockedClients() == 0);
+        var unblocked = blocked("CLIENT ID", "BLPOP q 0");
+        expect(send(client, "CLIENT UNBLOCK " + unblocked.reply()), "1");
+        expect(unblocked, "null");
+
+        expect(send(client, "RPUSH q 1", "BLPOP q 0"), "1", "[q, 1]");
+    }
+}

@@ -42,6 +42,8 @@
     <h2.version>2.4.240</h2.version>
     <postgresql.version>42.7.7</postgresql.version>
     <rocksdb.version>10.2.1</rocksdb.version>
+    <luajava.version>4.0.2</luajava.version>
+    <jffi.version>1.3.13</jffi.version>
     <jackson.version>2.19.2</jackson.version>
     <picocli.version>4.7.7</picocli.version>
     <jline.version>3.30.4</jline.version>
@@ -157,6 +159,10 @@
     <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId><version>${h2.version}</version></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>${postgresql.version}</version></dependency>
     <dependency><groupId>org.rocksdb</groupId><artifactId>rocksdbjni</artifactId><version>${rocksdb.version}</version></dependency>
+    <!-- Lua 5.1 for scripts: only LuaJava's native libraries, which are called through jffi. -->
+    <dependency><groupId>party.iroiro.luajava</groupId><artifactId>lua51-platform</artifactId><version>${luajava.version}</version><classifier>natives-desktop</classifier><scope>runtime</scope></dependency>
+    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version></dependency>
+    <dependency><groupId>com.github.jnr</groupId><artifactId>jffi</artifactId><version>${jffi.version}</version><classifier>native</classifier><scope>runtime</scope></dependency>
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>${picocli.version}</version></dependency>
     <dependency><groupId>org.jline</groupId><artifactId>jline</artifactId><version>${jline.version}</version></dependency>
     <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>${hdrhistogram.version}</version></dependency>

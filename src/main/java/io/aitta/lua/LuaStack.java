@@ -1,0 +1,258 @@
+package io.aitta.lua;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+
+/**
+ * The stack through which Java and Lua exchange values. Indexes count from 1 at the bottom, or from -1 at the top. In a
+ * {@link String}, each character is a byte. Tables are accessed without metamethods, so that Lua raises no errors here.
+ *
+ * <p>Lua does not check indexes or free space: there are 20 free slots, and more after {@link #reserve}. Methods throw
+ * once the script is aborted, which ends the loops that call them.
+ */
+public final class LuaStack {
+    /** In the order of Lua's type codes. The only userdata is {@code cjson.null}, which is a light one. */
+    public enum Type {
+        NIL,
+        BOOLEAN,
+        USERDATA,
+        NUMBER,
+        STRING,
+        TABLE,
+        FUNCTION,
+        FULL_USERDATA,
+        THREAD;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    private static final Type[] TYPES = Type.values();
+
+    final long thread;
+    final Limits limits;
+    private final NativeScope scope;
+    private final String function;
+
+    /** @param function the name of the called function, for error messages */
+    LuaStack(long thread, Limits limits, NativeScope scope, String function) {
+        this.thread = thread;
+        this.limits = limits;
+        this.scope = scope;
+        this.function = function;
+    }
+
+    /** Throws if the script is aborted. For long loops that call no other method here. */
+    public void checkLimits() {
+        limits.check();
+    }
+
+    public int size() {
+        return (int) LuaApi.lua_gettop.call(thread);
+    }
+
+    public void resize(int size) {
+        LuaApi.lua_settop.call(thread, size);
+    }
+
+    public void pop() {
+        resize(-2);
+    }
+
+    public void reserve(int slots) {
+        if ((int) LuaApi.lua_checkstack.call(thread, slots) == 0) {
+            throw new LuaError("stack overflow");
+        }
+    }
+
+    /** Moves the top value down to an index. */
+    void moveTo(int index) {
+        LuaApi.lua_insert.call(thread, index);
+    }
+
+    // ---- reading: these throw LuaError for another type
+
+    /** NIL above the top. */
+    public Type type(int index) {
+        limits.check();
+        return TYPES[Math.max(0, (int) LuaApi.lua_type.call(thread, index))];
+    }
+
+    public boolean isTrue(int index) {
+        return (int) LuaApi.lua_toboolean.call(thread, index) != 0;
+    }
+
+    boolean isNumeric(int index) {
+        limits.check();
+        return (int) LuaApi.lua_isnumber.call(thread, index) != 0;
+    }
+
+    public double number(int index) {
+        if (!isNumeric(index)) {
+            throw expected(index, "number");
+        }
+        return LuaApi.toNumber(thread, index);
+    }
+
+    int integer(int index, int ifMissing) {
+        return type(index) == Type.NIL ? ifMissing : (int) number(index);
+    }
+
+    /** A number is converted in place, so it must not be the key that {@link #next} gets. */
+    NativeString view(int index) {
+        limits.check();
+        long length = scope.scratch(Long.BYTES);
+        long address = LuaApi.lua_tolstring.call(thread, index, length);
+        if (address == 0) {
+            throw expected(index, "string");
+        }
+        return new NativeString(address, (int) LuaApi.MEMORY.getLong(length));
+    }
+
+    public byte[] bytes(int index) {
+        var view = view(index);
+        return view.bytes(0, view.length());
+    }
+
+    public String string(int index) {
+        return new String(bytes(index), StandardCharsets.ISO_8859_1);
+    }
+
+    private LuaError expected(int index, String type) {
+        return badArgument(index, type + " expected, got " + (index > size() ? "no value" : type(index)));
+    }
+
+    LuaError badArgument(int index, String problem) {
+        return new LuaError("bad argument #" + index + " to '" + function + "' (" + problem + ")");
+    }
+
+    // ---- pushing: these return 1, which a function can return as its number of results
+
+    public int pushNil() {
+        LuaApi.lua_pushnil.call(thread);
+        return 1;
+    }
+
+    int pushJsonNull() {
+        LuaApi.lua_pushlightuserdata.call(thread, 0);
+        return 1;
+    }
+
+    public int push(boolean value) {
+        LuaApi.lua_pushboolean.call(thread, value ? 1 : 0);
+        return 1;
+    }
+
+    public int push(double number) {
+        LuaApi.pushNumber(thread, number);
+        return 1;
+    }
+
+    int pushUnsigned(long number) {
+        return push(number >= 0 ? number : number + 0x1p64);
+    }
+
+    public int push(String bytes) {
+        return push(bytes.getBytes(StandardCharsets.ISO_8859_1));
+    }
+
+    public int push(byte[] bytes) {
+        limits.checkMemory();
+        long copy = scope.scratch(bytes.length);
+        LuaApi.MEMORY.putByteArray(copy, bytes, 0, bytes.length);
+        LuaApi.lua_pushlstring.call(thread, copy, bytes.length);
+        return 1;
+    }
+
+    public int pushCopy(int index) {
+        LuaApi.lua_pushvalue.call(thread, index);
+        return 1;
+    }
+
+    /** Also reserves the slots to fill the table. */
+    public int pushTable() {
+        limits.checkMemory();
+        reserve(8);
+        LuaApi.lua_createtable.call(thread);
+        return 1;
+    }
+
+    // ---- tables: the table is on top, or right below the operands
+
+    /** Pushes a field, and returns its type. */
+    public Type get(String name) {
+        push(name);
+        LuaApi.lua_rawget.call(thread, -2);
+        return type(-1);
+    }
+
+    /** Pushes an element, and returns its type. */
+    public Type get(int position) {
+        LuaApi.lua_rawgeti.call(thread, -1, position);
+        return type(-1);
+    }
+
+    /** Pops a value, and stores it as an element. */
+    public void set(int position) {
+        limits.checkMemory();
+        LuaApi.lua_rawseti.call(thread, -2, position);
+    }
+
+    /** Pops a value and its key, and stores them. */
+    public void set() {
+        limits.checkMemory();
+        var key = type(-2);
+        if (key == Type.NIL || key == Type.NUMBER && Double.isNaN(number(-2))) {
+            throw new LuaError("table index is " + (key == Type.NIL ? "nil" : "NaN"));
+        }
+        LuaApi.lua_rawset.call(thread, -3);
+    }
+
+    /** Replaces the top value by a table that has it as its only field. */
+    public int wrap(String name) {
+        pushTable();
+        moveTo(-2);
+        push(name);
+        moveTo(-2);
+        set();
+        return 1;
+    }
+
+    /** Replaces a key, at first nil, by the next key and its value. At the end, only pops it and returns false. */
+    public boolean next() {
+        limits.check();
+        return (int) LuaApi.lua_next.call(thread, -2) != 0;
+    }
+
+    /** @param maxPosition the largest key; -1 unless all keys are positive integers */
+    record Shape(int size, int maxPosition) {}
+
+    Shape shape() {
+        int size = 0;
+        int max = 0;
+        for (pushNil(); next(); pop()) {
+            size++;
+            double key = max >= 0 && type(-2) == Type.NUMBER ? number(-2) : 0;
+            max = key >= 1 && key == (int) key ? Math.max(max, (int) key) : -1;
+        }
+        return new Shape(size, max);
+    }
+
+    /**
+     * Calls the function below its arguments, and replaces them all by the results or by the error.
+     *
+     * @param results -1 for all
+     * @param handler the index of the message handler; 0 for none
+     * @return whether it succeeded
+     */
+    boolean call(int arguments, int results, int handler) {
+        limits.enterLua();
+        int status = (int) LuaApi.lua_pcall.call(thread, arguments, results, handler);
+        limits.enterJava();
+        limits.errorCaught(thread);
+        limits.check();
+        return status == 0;
+    }
+}

@@ -1,0 +1,207 @@
+package io.aitta.kv.redis;
+
+import static io.aitta.kv.redis.Streams.require;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.kv.redis.Streams.Budget;
+import io.aitta.kv.stream.ConsumerGroup;
+import io.aitta.kv.stream.ConsumerGroup.Member;
+import io.aitta.kv.stream.StreamId;
+import io.aitta.kv.stream.StreamValue;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/** A call of XREAD or XREADGROUP. It returns as many entries as fit into a reply, and the next call gets the rest. */
+final class StreamRead {
+
+    private final boolean isGroupRead;
+    private final List<ByteString> streams;
+
+    /** For each stream, the id after which to read; null for {@code $} and {@code >}. */
+    private final List<StreamId> after = new ArrayList<>();
+
+    private int firstKey;
+
+    /** The position of the group's name, which the consumer's follows. */
+    private int group;
+
+    private long count = Long.MAX_VALUE;
+    private long timeoutMillis = -1;
+    private boolean isAcknowledged;
+
+    private StreamRead(Arguments call) {
+        isGroupRead = call.word(0).equals("XREADGROUP");
+        for (int i = 1; firstKey == 0; ) {
+            i += readOption(call, i);
+        }
+        int words = call.size() - firstKey;
+        String newEntries = isGroupRead ? ">" : "$";
+        require(
+                words % 2 == 0,
+                "Unbalanced '" + call.text(0) + "' list of streams: for each stream key an ID or '" + newEntries
+                        + "' must be specified.");
+        require(!isGroupRead || group > 0, "Missing GROUP option for XREADGROUP");
+        streams = call.from(firstKey).subList(0, words / 2);
+        for (var word : call.from(firstKey + streams.size())) {
+            String id = word.toStringUtf8();
+            require(
+                    !isGroupRead || !id.equals("$"),
+                    "The $ ID is meaningless in the context of XREADGROUP: use an ID for the history of this consumer,"
+                            + " or > for new messages.");
+            require(
+                    isGroupRead || !id.equals(">"),
+                    "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
+            after.add(id.equals(newEntries) ? null : Streams.id(id));
+        }
+    }
+
+    /** Returns the number of its arguments. */
+    private int readOption(Arguments call, int at) {
+        String option = Streams.option(call, at);
+        switch (option) {
+            case "STREAMS" -> firstKey = at + 1;
+            case "COUNT" -> count = call.integer(at + 1) > 0 ? call.integer(at + 1) : Long.MAX_VALUE;
+            case "BLOCK" -> {
+                timeoutMillis = Streams.integer(call, at + 1, "timeout is not an integer or out of range");
+                require(timeoutMillis >= 0, "timeout is negative");
+            }
+            case "GROUP" -> group = at + 1;
+            case "NOACK" -> isAcknowledged = true;
+            default -> throw RedisException.syntax();
+        }
+        require(
+                isGroupRead || group == 0 && !isAcknowledged,
+                "The " + option + " option is only supported by XREADGROUP. You called XREAD instead.");
+        return widthOf(option);
+    }
+
+    private static int widthOf(String option) {
+        return option.equals("GROUP") ? 3 : option.equals("NOACK") ? 1 : 2;
+    }
+
+    static List<Integer> keyPositions(Arguments call) {
+        int at = 1;
+        while (at < call.size() && !call.word(at).equals("STREAMS")) {
+            at += widthOf(call.word(at));
+        }
+        return IntStream.rangeClosed(at + 1, at + (call.size() - at - 1) / 2)
+                .boxed()
+                .toList();
+    }
+
+    static Optional<Blocking> blocking(Arguments call) {
+        var read = new StreamRead(call);
+        return read.timeoutMillis < 0
+                ? Optional.empty()
+                : Optional.of(new Blocking(read.timeoutMillis, read.streams, ValueType.VALUE_TYPE_STREAM));
+    }
+
+    static Action prepare(Invocation call) {
+        var read = new StreamRead(call);
+        return keys -> read.isGroupRead ? read.readAsGroup(call, keys) : read.read(call, keys);
+    }
+
+    private RedisReply read(Invocation call, KeySpace keys) throws Rejected {
+        var reply = Replies.of(RedisReply.Kind.NESTED_MAP);
+        var budget = new Budget();
+        for (int i = 0; i < streams.size(); i++) {
+            var stream = Streams.open(call, keys, firstKey + i);
+            var id = Objects.requireNonNullElse(after.get(i), stream.lastId());
+            var entries = entriesAfter(stream, id, budget);
+            if (!entries.isEmpty()) {
+                add(reply, i, entries.values());
+            }
+        }
+        return reply.getElementsCount() > 0 ? reply.build() : Replies.NIL_ARRAY;
+    }
+
+    private Map<StreamId, RedisReply> entriesAfter(StreamValue stream, StreamId last, Budget budget) {
+        var entries = new LinkedHashMap<StreamId, RedisReply>();
+        if (stream.lastId().isAfter(last)) {
+            stream.entries().visit(last.next(), StreamId.MAX, false, (id, row) -> {
+                var entry = Streams.entry(id, row);
+                return budget.admits(entry) && entries.put(id, entry) == null && entries.size() < count;
+            });
+        }
+        return entries;
+    }
+
+    private void add(RedisReply.Builder reply, int stream, Collection<RedisReply> entries) {
+        reply.addElements(Replies.bulk(streams.get(stream)))
+                .addElements(Replies.array().addAllElements(entries));
+    }
+
+    private RedisReply readAsGroup(Invocation call, KeySpace keys) throws Rejected {
+        var name = Streams.newName(call, group + 1);
+        // Fail before the first write.
+        for (int i = 1; i < streams.size(); i++) {
+            groupOf(call, Streams.open(call, keys, firstKey + i), i);
+        }
+        var reply = Replies.of(RedisReply.Kind.NESTED_MAP);
+        var budget = new Budget(name);
+        long now = keys.nowMillis();
+        for (int i = 0; i < streams.size(); i++) {
+            var stream = Streams.open(call, keys, firstKey + i);
+            var readers = groupOf(call, stream, i);
+            String event = Streams.consumerEvent(readers, name);
+            var delivery = new Delivery(stream, readers, readers.consumerOrNew(name, now), budget, now);
+            var entries = after.get(i) == null ? deliver(delivery) : redeliver(delivery, after.get(i));
+            if (!entries.isEmpty() || after.get(i) != null) {
+                add(reply, i, entries);
+            }
+            stream.save(event);
+        }
+        return reply.getElementsCount() > 0 ? reply.build() : Replies.NIL_ARRAY;
+    }
+
+    private ConsumerGroup groupOf(Arguments call, StreamValue stream, int index) {
+        return stream.group(call.bytes(group))
+                .orElseThrow(() -> Streams.noGroup(
+                        call.text(firstKey + index), call.text(group), " in XREADGROUP with GROUP option"));
+    }
+
+    private record Delivery(StreamValue stream, ConsumerGroup group, Member consumer, Budget budget, long millis) {}
+
+    private Collection<RedisReply> deliver(Delivery to) {
+        var entries = entriesAfter(to.stream, to.group.lastId(), to.budget);
+        for (var id : entries.keySet()) {
+            to.group.advance(id);
+            if (!isAcknowledged) {
+                to.consumer.assign(id, to.millis, 1);
+            }
+        }
+
+        to.consumer.touch(to.millis, !entries.isEmpty() && !isAcknowledged);
+
+        return entries.values();
+    }
+
+    private Collection<RedisReply> redeliver(Delivery to, StreamId last) {
+        var entries = new ArrayList<RedisReply>();
+        for (var id : to.consumer.pending().ids(last.next(), Math.min(count, Budget.MAX_DELIVERIES))) {
+            var fields = to.stream.fieldsOf(id);
+            var entry = Streams.entry(id, fields);
+            if (!id.isAfter(last) || !to.budget.admits(entry)) {
+                break;
+            }
+            entries.add(entry);
+            if (fields.isPresent()) {
+                to.consumer.assign(
+                        id, to.millis, to.group.delivery(id).orElseThrow().getCount() + 1);
+            }
+        }
+        to.consumer.touch(to.millis, false);
+        return entries;
+    }
+}

@@ -1,0 +1,217 @@
+package io.aitta.kv.stream;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.Elements;
+import io.aitta.proto.record.v1.StreamConsumer;
+import io.aitta.proto.record.v1.StreamDelivery;
+import io.aitta.proto.record.v1.StreamGroup;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** A consumer group: its position in the stream, its consumers, and the entries that they have not acknowledged. */
+public final class ConsumerGroup {
+    private final StreamValue stream;
+    private final Elements rows;
+    private final ByteString name;
+    private final ByteString storedRow;
+    private final StreamGroup.Builder state;
+    private final IdIndex pending;
+    private final Map<ByteString, Member> openMembers = new HashMap<>();
+
+    ConsumerGroup(StreamValue stream, ByteString name, ByteString row) {
+        this.stream = stream;
+        this.name = name;
+        rows = stream.rows;
+        storedRow = row;
+        state = StreamValue.parse(StreamGroup.parser(), row).toBuilder();
+        pending = new IdIndex(rows, prefix("p"), state.getPending());
+    }
+
+    /** See {@link StreamValue} for the kinds of rows. */
+    private ByteString prefix(String kind) {
+        return ByteString.copyFromUtf8("s")
+                .concat(Elements.bigEndian(state.getNumber(), Long.BYTES))
+                .concat(ByteString.copyFromUtf8(kind));
+    }
+
+    void flush() {
+        openMembers.values().forEach(Member::flush);
+        update(
+                StreamValue.GROUPS.concat(name),
+                storedRow,
+                state.setPending(pending.state()).build().toByteString());
+    }
+
+    private void update(ByteString rowName, ByteString before, ByteString after) {
+        if (!after.equals(before)) {
+            rows.update(rowName, after);
+        }
+    }
+
+    void deleteRows() {
+        rows.remove(StreamValue.GROUPS.concat(name));
+        rows.deleteRange(prefix("a"), prefix("z"), consumerCount() + 2 * pending.size());
+    }
+
+    public ByteString name() {
+        return name;
+    }
+
+    // ---- position -----------------------------------------------------------------------------------------------
+
+    /** The last id that was delivered. */
+    public StreamId lastId() {
+        return StreamId.decode(state.getLastId());
+    }
+
+    /** May be {@link StreamValue#UNKNOWN}. */
+    public long entriesRead() {
+        return state.getEntriesRead();
+    }
+
+    public void moveTo(StreamId lastId, long entriesRead) {
+        state.setLastId(lastId.encode()).setEntriesRead(entriesRead);
+    }
+
+    /** Moves past the next entry. */
+    public void advance(StreamId id) {
+        moveTo(id, isCounterValid(id) ? entriesRead() + 1 : stream.addedThrough(id));
+    }
+
+    /** The number of entries that are not delivered yet, or {@link StreamValue#UNKNOWN}. */
+    public long lag() {
+        long read =
+                stream.entriesAdded() > 0 && isCounterValid(lastId()) ? entriesRead() : stream.addedThrough(lastId());
+        return read == StreamValue.UNKNOWN ? read : stream.entriesAdded() - read;
+    }
+
+    private boolean isCounterValid(StreamId from) {
+        return entriesRead() != StreamValue.UNKNOWN && !stream.hasGapFrom(from);
+    }
+
+    // ---- pending entries ----------------------------------------------------------------------------------------
+
+    public IdIndex pending() {
+        return pending;
+    }
+
+    public Optional<StreamDelivery> delivery(StreamId id) {
+        return pending.get(id).map(row -> StreamValue.parse(StreamDelivery.parser(), row));
+    }
+
+    /** Returns whether the entry was pending. */
+    public boolean acknowledge(StreamId id) {
+        var delivery = delivery(id);
+        delivery.ifPresent(known -> {
+            pending.remove(id);
+            consumer(known.getConsumer()).orElseThrow().owned.remove(id);
+        });
+        return delivery.isPresent();
+    }
+
+    // ---- consumers ----------------------------------------------------------------------------------------------
+
+    public long consumerCount() {
+        return state.getConsumers();
+    }
+
+    public Optional<Member> consumer(ByteString consumer) {
+        return Optional.ofNullable(openMembers.computeIfAbsent(
+                consumer, absent -> rows.get(prefix("c").concat(consumer))
+                        .map(row -> new Member(consumer, row))
+                        .orElse(null)));
+    }
+
+    public Member consumerOrNew(ByteString consumer, long nowMillis) {
+        if (consumer(consumer).isEmpty()) {
+            var created = StreamConsumer.newBuilder()
+                    .setNumber(stream.nextNumber())
+                    .setSeenMillis(nowMillis)
+                    .setActiveMillis(-1);
+            rows.insert(prefix("c").concat(consumer), created.build().toByteString());
+            state.setConsumers(consumerCount() + 1);
+        }
+        return consumer(consumer).orElseThrow();
+    }
+
+    /** For reading only, in the order of their names. */
+    public void forEachConsumer(Consumer<Member> action) {
+        stream.forEachNamed(prefix("c"), (consumer, row) -> action.accept(new Member(consumer, row)));
+    }
+
+    /** A consumer. Times are in Unix milliseconds. */
+    public final class Member {
+        private final ByteString name;
+        private final ByteString storedRow;
+        private final StreamConsumer.Builder record;
+        private final IdIndex owned;
+
+        private Member(ByteString name, ByteString row) {
+            this.name = name;
+            storedRow = row;
+            record = StreamValue.parse(StreamConsumer.parser(), row).toBuilder();
+            owned = new IdIndex(
+                    rows, prefix("o").concat(Elements.bigEndian(record.getNumber(), Long.BYTES)), record.getPending());
+        }
+
+        private void flush() {
+            update(
+                    prefix("c").concat(name),
+                    storedRow,
+                    record.setPending(owned.state()).build().toByteString());
+        }
+
+        public ByteString name() {
+            return name;
+        }
+
+        public IdIndex pending() {
+            return owned;
+        }
+
+        /** When it last tried to read or claim entries. */
+        public long seenMillis() {
+            return record.getSeenMillis();
+        }
+
+        /** When it last got entries; -1 for never. */
+        public long activeMillis() {
+            return record.getActiveMillis();
+        }
+
+        public void touch(long millis, boolean isActive) {
+            record.setSeenMillis(millis).setActiveMillis(isActive ? millis : activeMillis());
+        }
+
+        /** Makes an entry pending for this consumer, whoever had it before. */
+        public void assign(StreamId id, long deliveredMillis, long deliveries) {
+            acknowledge(id);
+            var delivery = StreamDelivery.newBuilder()
+                    .setConsumer(name)
+                    .setMillis(deliveredMillis)
+                    .setCount(deliveries);
+            pending.insert(id, delivery.build().toByteString());
+            owned.insert(id, ByteString.EMPTY);
+        }
+
+        /** Deletes the consumer with its pending entries, and returns their number. */
+        public long delete() {
+            long count = owned.size();
+            if (count == pending.size()) {
+                pending.removeThrough(StreamId.MAX, count);
+            } else {
+                // An operation exceeds its limits before it has removed this many rows.
+                owned.ids(StreamId.ZERO, SizeLimits.OPERATION_CHANGES / StreamId.BYTES)
+                        .forEach(pending::remove);
+            }
+            owned.removeThrough(StreamId.MAX, count);
+            rows.remove(prefix("c").concat(name));
+            openMembers.remove(name);
+            state.setConsumers(consumerCount() - 1);
+            return count;
+        }
+    }
+}

@@ -1,0 +1,119 @@
+package io.aitta.kv.stream;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Elements;
+import io.aitta.proto.record.v1.StreamIndex;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+
+/**
+ * The rows whose names are a prefix and an id: a stream's entries, or the pending entries of a group or consumer. These
+ * are queues, so their owner records the first id, and no read starts among the tombstones before it.
+ */
+public final class IdIndex {
+    private final Elements rows;
+    private final ByteString prefix;
+    private long size;
+    private StreamId first;
+
+    /** Whether {@link #first} is only a lower bound, because its row was removed. */
+    private boolean isFirstStale;
+
+    IdIndex(Elements rows, ByteString prefix, StreamIndex state) {
+        this.rows = rows;
+        this.prefix = prefix;
+        size = state.getSize();
+        first = StreamId.decode(state.getFirstId());
+    }
+
+    StreamIndex state() {
+        return StreamIndex.newBuilder()
+                .setSize(size)
+                .setFirstId(first().encode())
+                .build();
+    }
+
+    public long size() {
+        return size;
+    }
+
+    /** Zero if there are no rows. */
+    public StreamId first() {
+        if (isFirstStale) {
+            first = edge(false);
+            isFirstStale = false;
+        }
+        return first;
+    }
+
+    /** Zero if there are no rows. */
+    public StreamId last() {
+        return edge(size > 1);
+    }
+
+    private StreamId edge(boolean isLast) {
+        return size == 0
+                ? StreamId.ZERO
+                : StreamId.decode(
+                        rows.firstName(name(first), end(StreamId.MAX), isLast).orElseThrow());
+    }
+
+    Optional<ByteString> get(StreamId id) {
+        return size == 0 || first.isAfter(id) ? Optional.empty() : rows.get(name(id));
+    }
+
+    /** Visits the rows between two ids, both included, while the visitor returns true. It must not write. */
+    public void visit(StreamId min, StreamId max, boolean reverse, BiPredicate<StreamId, ByteString> visitor) {
+        long[] unseen = {size};
+        if (size > 0) {
+            rows.visit(
+                    name(min.isAfter(first) ? min : first),
+                    end(max),
+                    reverse,
+                    (name, value) -> visitor.test(StreamId.decode(name), value) && --unseen[0] > 0);
+        }
+    }
+
+    /** The first ids from {@code min} on, at most {@code limit}, which must be positive. */
+    public List<StreamId> ids(StreamId min, long limit) {
+        var ids = new ArrayList<StreamId>();
+        visit(min, StreamId.MAX, false, (id, value) -> ids.add(id) && ids.size() < limit);
+        return ids;
+    }
+
+    /** The id must be new. */
+    void insert(StreamId id, ByteString value) {
+        rows.insert(name(id), value);
+        if (size++ == 0 || !id.isAfter(first)) {
+            first = id;
+            isFirstStale = false;
+        }
+    }
+
+    /** The id must exist. */
+    void remove(StreamId id) {
+        rows.remove(name(id));
+        size--;
+        isFirstStale |= id.equals(first);
+    }
+
+    /** Removes the {@code count} rows up to and including an id. */
+    void removeThrough(StreamId id, long count) {
+        if (count > 0) {
+            rows.deleteRange(name(first), end(id), count);
+            size -= count;
+            first = id.next();
+            isFirstStale = true;
+        }
+    }
+
+    private ByteString name(StreamId id) {
+        return prefix.concat(id.encode());
+    }
+
+    private ByteString end(StreamId last) {
+        return Elements.after(name(last));
+    }
+}

@@ -2,6 +2,7 @@ package io.aitta.kv;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.SlotRange;
+import io.aitta.lua.Limits;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.Operation;
@@ -11,6 +12,7 @@ import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Turns operations into log entries, on the primary. An entry holds the operations' {@link Effects}, not the
@@ -63,6 +65,9 @@ public final class Evaluator {
     private long revision;
     private boolean mayHoldHashes;
 
+    private Optional<String> growthRejection = Optional.empty();
+    private boolean wasSlow;
+
     private record Pending(RowBatch rows, long bytes) {}
 
     /**
@@ -114,6 +119,16 @@ public final class Evaluator {
         return batch.finish().entry();
     }
 
+    /** Says why scripts must not add data; empty if they may. Other operations are rejected before evaluation. */
+    public void rejectGrowth(Optional<String> reason) {
+        growthRejection = reason;
+    }
+
+    /** Whether the last entry ended with a script that used most of its time limit. */
+    public boolean wasSlow() {
+        return wasSlow;
+    }
+
     /** Reports that the store has applied the oldest pending entry. */
     public void applied() {
         pending.removeFirst();
@@ -151,6 +166,7 @@ public final class Evaluator {
 
         Batch(long maxBytes) {
             this.maxBytes = maxBytes;
+            rows.rejectGrowth(growthRejection);
         }
 
         /** Returns false if the operation has to wait for the next entry. */
@@ -207,6 +223,8 @@ public final class Evaluator {
             try {
                 return executor.apply(operation);
             } catch (MeteredRows.LimitExceeded exceeded) {
+                return Rejected.outcome(exceeded.reason, exceeded.getMessage());
+            } catch (Limits.Exceeded exceeded) {
                 return Rejected.outcome(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
             } catch (WrongPartition foreignKey) {
                 return wrongPartition();
@@ -233,6 +251,7 @@ public final class Evaluator {
         }
 
         Result finish() {
+            wasSlow = rows.wasSlow();
             revision = keys.revision();
             mayHoldHashes = keys.mayHoldHashes();
             pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes));

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
+import java.util.function.BiConsumer;
 import java.util.random.RandomGenerator;
 
 /**
@@ -104,6 +105,17 @@ public final class KeySpace {
                     "the key holds a " + ValueTypes.name(actual) + ", and this needs a " + ValueTypes.name(type));
         }
         return current;
+    }
+
+    /** Visits the keys of a span in one bucket. The visitor must not write. */
+    public void forEachKey(int bucket, KeySpan span, BiConsumer<ByteString, StoredValue> visitor) {
+        rows.visit(RowLayout.valuesStart(bucket, span), RowLayout.valuesEnd(bucket, span), (rowKey, row) -> {
+            var value = rows.parse(StoredValue.parser(), row);
+            if (!isExpired(value)) {
+                visitor.accept(RowLayout.keyIn(rowKey), value);
+            }
+            return true;
+        });
     }
 
     RowReader rows() {
@@ -319,6 +331,22 @@ public final class KeySpace {
     /** Whether the current operation has written. */
     boolean hasWritten() {
         return hasWritten;
+    }
+
+    // ---- for scripts, whose commands and duration are not known in advance ---------------------------------------
+
+    /** How much longer the scripts of the current operation may run. */
+    public long scriptNanosLeft() {
+        return rows.scriptNanosLeft();
+    }
+
+    public void countScriptTime(long nanos) {
+        rows.countScriptTime(nanos);
+    }
+
+    /** Aborts the operation if a disk is nearly full. */
+    public void requireDiskSpace() {
+        rows.requireDiskSpace();
     }
 
     // ---- for the evaluator --------------------------------------------------------------------------------------

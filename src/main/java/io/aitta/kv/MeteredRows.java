@@ -2,6 +2,8 @@ package io.aitta.kv;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.Optional;
 import java.util.function.BiPredicate;
 
 /**
@@ -15,10 +17,25 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     static final class LimitExceeded extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
+        final ErrorReason reason;
+
         LimitExceeded(String what, long limit) {
-            super("the request would " + what + " more than " + limit + " bytes; split it", null, false, false);
+            this(
+                    ErrorReason.REQUEST_TOO_LARGE,
+                    "the request would " + what + " more than " + limit + " bytes; split it");
+        }
+
+        LimitExceeded(ErrorReason reason, String message) {
+            super(message, null, false, false);
+            this.reason = reason;
         }
     }
+
+    /** How long the scripts of an operation may block the replica's thread. Well below what counts as a hung disk. */
+    private static final long OPERATION_SCRIPT_NANOS = 1_000_000_000;
+
+    /** Once an entry's scripts have run this long, further operations wait, so that the thread can serve others. */
+    private static final long ENTRY_SCRIPT_NANOS = 50_000_000;
 
     private final RowBatch batch = new RowBatch();
     private final RowReader view;
@@ -31,6 +48,9 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     private long readBytesAtSavepoint;
     private long rowBytesAtSavepoint;
     private long logBytesAtSavepoint;
+    private long scriptNanos;
+    private long scriptNanosAtSavepoint;
+    private Optional<String> growthRejection = Optional.empty();
 
     /** @param base the rows before this entry */
     MeteredRows(RowReader base, SlotRange slots) {
@@ -48,6 +68,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         readBytesAtSavepoint = readBytes;
         rowBytesAtSavepoint = rowBytes;
         logBytesAtSavepoint = logBytes;
+        scriptNanosAtSavepoint = scriptNanos;
     }
 
     /** Undoes the writes of the current operation. Its reads still count, since they took time. */
@@ -69,13 +90,36 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** Whether the entry has used so much time or memory that further operations should wait for the next one. */
     boolean isExhausted() {
-        return readBytes + rowBytes >= SizeLimits.ENTRY_WORK;
+        return readBytes + rowBytes >= SizeLimits.ENTRY_WORK || scriptNanos >= ENTRY_SCRIPT_NANOS;
     }
 
     /** Whether the current operation has enough budget left for optional work. */
     boolean hasHeadroom() {
         return readBytes - readBytesAtSavepoint < SizeLimits.OPERATION_READS / 4
                 && logBytes - logBytesAtSavepoint < SizeLimits.OPERATION_CHANGES / 4;
+    }
+
+    long scriptNanosLeft() {
+        return OPERATION_SCRIPT_NANOS - (scriptNanos - scriptNanosAtSavepoint);
+    }
+
+    void countScriptTime(long nanos) {
+        scriptNanos += nanos;
+    }
+
+    /** Whether the last operation has used most of its time. */
+    boolean wasSlow() {
+        return scriptNanosLeft() < OPERATION_SCRIPT_NANOS / 2;
+    }
+
+    void rejectGrowth(Optional<String> reason) {
+        growthRejection = reason;
+    }
+
+    void requireDiskSpace() {
+        if (growthRejection.isPresent()) {
+            throw new LimitExceeded(ErrorReason.DISK_FULL, growthRejection.get());
+        }
     }
 
     void countLogged(int bytes) {

@@ -3,6 +3,7 @@ package io.aitta.node;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigValueFactory;
 import io.aitta.common.NodeId;
+import io.aitta.lua.LuaLibrary;
 import io.aitta.node.config.DataDirectory;
 import io.aitta.node.config.Directories;
 import io.aitta.node.config.DurableFile;
@@ -130,6 +131,7 @@ final class NodeStorage implements AutoCloseable {
     private void open(Config journalConfig, Path storeDirectory) {
         var sizes = ReplicaSettings.read(settings);
         journal = Journal.open(journalConfig, metrics, replicas.corruption());
+        LuaLibrary.setFallbackDirectory(storeDirectory);
         store = RocksStore.open(
                 storeDirectory, sizes.blockCacheBytes(), sizes.writeBufferBytes(), replicas.corruption());
     }

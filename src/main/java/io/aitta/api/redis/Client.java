@@ -11,10 +11,14 @@ import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Role;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.proto.record.v1.Script;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * The state of one client connection. Only one thread at a time changes it; other threads may see slightly stale
@@ -84,6 +88,7 @@ final class Client {
     private List<Request> queued;
 
     private int queuedBytes;
+    private final Set<Script> queuedScripts = Collections.newSetFromMap(new IdentityHashMap<>(2));
     private boolean hasFailed;
     private final Map<Watched, Long> watched = new LinkedHashMap<>();
     private long watchedBytes;
@@ -160,12 +165,13 @@ final class Client {
         if (hasFailed) {
             return;
         }
-        if (request.byteCount > SizeLimits.OPERATION - queuedBytes) {
+        int bytes = request.byteCount + (queuedScripts.add(request.script) ? request.script.getSerializedSize() : 0);
+        if (bytes > SizeLimits.OPERATION - queuedBytes) {
             throw RedisException.tooLarge("the transaction", SizeLimits.OPERATION);
         }
         request.isQueued = true;
         queued.add(request);
-        queuedBytes += request.byteCount;
+        queuedBytes += bytes;
     }
 
     /** Discards the queued commands because one command was rejected. EXEC will then fail. */
@@ -193,6 +199,7 @@ final class Client {
     List<Request> endTransaction() {
         var commands = queued;
         queued = null;
+        queuedScripts.clear();
         unwatch();
         return commands;
     }

@@ -1,6 +1,5 @@
 package io.aitta.api.redis;
 
-import java.util.concurrent.ThreadLocalRandom;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.api.SlotRule;
@@ -8,6 +7,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommand.Access;
+import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.GetOperation;
@@ -18,6 +18,7 @@ import io.aitta.proto.record.v1.TableSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 
 /**
@@ -48,10 +49,14 @@ final class CommandPlanner {
      * @throws RedisException if they are wrong
      */
     CommandPlanner(Request request, DataCommand command, List<ByteString> arguments) {
+        this(request, command.with(arguments));
+    }
+
+    CommandPlanner(Request request, RedisCommand whole) {
         this.request = request;
-        this.command = command;
+        this.whole = whole;
+        command = DataCommands.find(whole);
         table = request.tableSettings();
-        whole = command.with(arguments);
         command.check(whole, table, request.services.node().partitions().nowMillis());
     }
 
@@ -78,7 +83,9 @@ final class CommandPlanner {
         parts.add(part);
         replyItems += part.getElementsCount() / (part.getKind() == RedisReply.Kind.MAP ? 2 : 1);
         for (var element : part.getElementsList()) {
-            replyBytes += element.getText().size();
+            replyBytes += element.getElementsCount() > 0
+                    ? element.getSerializedSize()
+                    : element.getText().size();
         }
         // As with GET, a single value is exempt from the reply size limit.
         if (replyItems > 1) {
@@ -98,7 +105,11 @@ final class CommandPlanner {
         if (cursor != null) {
             part.setCursor(cursor);
         }
-        return step(slot == SlotRule.SEVERAL ? slot : slotAt(command.keyPositions(whole).get(0)), part.build());
+        return step(
+                slot == SlotRule.SEVERAL
+                        ? slot
+                        : slotAt(command.keyPositions(whole).get(0)),
+                part.build());
     }
 
     List<Step> steps() {
@@ -140,7 +151,11 @@ final class CommandPlanner {
 
     private RedisRequest requestOf(RedisCommand part) {
         int seed = command.access() == Access.READ ? ThreadLocalRandom.current().nextInt() : 0;
-        return RedisRequest.newBuilder().setSeed(seed).addCommands(part).setTable(table).build();
+        return RedisRequest.newBuilder()
+                .setSeed(seed)
+                .addCommands(part)
+                .setTable(table)
+                .build();
     }
 
     private Step step(int keySlot, RedisCommand part) {

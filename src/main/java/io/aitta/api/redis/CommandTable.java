@@ -28,6 +28,12 @@ final class CommandTable {
             }
         }
 
+        // Scripts. Each of their writes is checked when it runs.
+        for (String name : List.of("eval", "eval_ro", "evalsha", "evalsha_ro")) {
+            add(name, -3, Right.READ, Keys.counted(2), ScriptCommands::plan);
+        }
+        add("script", -2, Right.READ, Keys.NONE, ScriptCommands::plan);
+
         // Scans.
         addAlone("dbsize", 1, Right.READ, Keys.TABLE, ScanCommands::size);
         add("hscan", -3, Right.READ, Keys.ONE, HashScans::scan);

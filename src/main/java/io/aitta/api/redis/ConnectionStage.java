@@ -310,6 +310,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                             client.isClosing = true;
                             return;
                         }
+                        prepare(next);
                     }
                     if (!mayBegin(next)) {
                         return;
@@ -326,7 +327,17 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             }
         }
 
+        private void prepare(Request request) {
+            request.prepared = ScriptCommands.prepare(request);
+            if (request.isPreparing()) {
+                request.prepared.whenComplete((handler, failure) -> later.invoke(() -> {}));
+            }
+        }
+
         private boolean mayBegin(Request request) {
+            if (request.isPreparing()) {
+                return false;
+            }
             boolean alone = dispatch.isAlone(request);
             var routes = services.routing().now();
             // Exclusive commands can have large replies that the window cannot estimate, so each reply is written
@@ -349,7 +360,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             services.clients().countCommand();
             client.beginCommand(request.command);
             RequestContext context = dispatch.context(request);
-            long bytes = request.byteCount + (long) ARGUMENT_OVERHEAD_BYTES * request.size();
+            long bytes = request.byteCount
+                    + request.script.getSerializedSize()
+                    + (long) ARGUMENT_OVERHEAD_BYTES * request.size();
             Plan plan;
             RuntimeException rejection = null;
             try {

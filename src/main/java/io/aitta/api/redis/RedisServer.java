@@ -5,6 +5,7 @@ import io.aitta.api.Broadcaster;
 import io.aitta.api.Call;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.TopologySource;
 import io.aitta.common.HostPort;
 import io.aitta.common.NodeId;
@@ -111,6 +112,7 @@ public final class RedisServer {
                 new Permissions(protection),
                 clients,
                 node.cursors(),
+                new ScriptRegistry(node.partitions()),
                 runner,
                 subscriptions,
                 new KeyspaceNotifications(node, tasks, subscriptions),

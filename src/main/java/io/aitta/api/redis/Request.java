@@ -10,10 +10,12 @@ import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Arguments;
 import io.aitta.kv.redis.RedisException;
+import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
 
 /** A command as received from a client. Methods throw {@link RedisException}. */
 final class Request extends Arguments {
@@ -30,6 +32,12 @@ final class Request extends Arguments {
     final Services services;
     /** The approximate size of the request in memory. */
     final int byteCount;
+
+    /** What must complete before the command starts; null for most. See {@link ScriptCommands}. */
+    CompletableFuture<Command.Handler> prepared;
+
+    /** The script of a prepared EVAL or EVALSHA, which also takes memory; otherwise empty. */
+    Script script = Script.getDefaultInstance();
 
     /** Whether it is part of a transaction. */
     boolean isQueued;
@@ -62,6 +70,10 @@ final class Request extends Arguments {
         var copy = new Request(command, client, services, otherArguments);
         copy.table = table;
         return copy;
+    }
+
+    boolean isPreparing() {
+        return prepared != null && !prepared.isDone();
     }
 
     byte[] raw(int position) {

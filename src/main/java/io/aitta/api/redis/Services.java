@@ -3,6 +3,7 @@ package io.aitta.api.redis;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.proto.v1.Admin;
 
@@ -14,6 +15,7 @@ record Services(
         Permissions permissions,
         Clients clients,
         Cursors cursors,
+        ScriptRegistry scripts,
         StepRunner runner,
         Subscriptions subscriptions,
         KeyspaceNotifications notifications,

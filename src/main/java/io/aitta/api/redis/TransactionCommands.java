@@ -8,6 +8,7 @@ import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
 import io.aitta.kv.redis.Replies;
+import io.aitta.kv.redis.Scripts;
 import io.aitta.node.security.Principal;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.proto.record.v1.RedisReply;
@@ -154,7 +155,7 @@ final class TransactionCommands {
 
         /** @param succeeded called before the reply, unless a watched key has changed or the transaction has failed */
         Plan plan(Runnable succeeded) {
-            var request = operation.build();
+            var request = Scripts.deduplicate(operation).build();
             Request.requireFitting(request);
             var steps = table == null ? List.<Step>of() : List.of(new Step(table, slot(), request, null));
             return new Plan.Keyed(steps, replies -> {

@@ -25,6 +25,8 @@ public final class DataCommands {
 
     static {
         var registry = new Registry(COMMANDS);
+        ScriptCall.register(registry);
+        StreamCommands.register(registry);
         KeyCommands.register(registry);
         Publications.register(registry);
         StringCommands.register(registry);
@@ -100,7 +102,7 @@ public final class DataCommands {
         }
         var replies = Replies.array();
         long bytes = 0;
-        for (var command : request.getCommandsList()) {
+        for (var command : Scripts.commandsOf(request)) {
             var reply = runWhole(command, request.getTable(), keys);
             if (reply.getSerializedSize() > SizeLimits.OUTCOME && find(command).isRead()) {
                 reply = Replies.error(

@@ -6,6 +6,7 @@ import io.aitta.kv.Elements;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.Script;
 import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ValueType;
 import java.util.List;
@@ -33,6 +34,10 @@ final class Invocation extends Arguments {
         this.table = table;
         this.nowMillis = nowMillis;
         this.isWhole = isWhole;
+    }
+
+    Script script() {
+        return command.getScript();
     }
 
     TableSettings table() {

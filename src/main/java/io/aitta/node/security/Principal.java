@@ -16,4 +16,14 @@ public interface Principal {
 
     /** Checks that the caller has a role for all tables. */
     void requireEverywhere(Role role);
+
+    /** Whether the caller has a role for a table. */
+    default boolean has(Role role, String table) {
+        try {
+            require(role, table);
+            return true;
+        } catch (AccessDenied denied) {
+            return false;
+        }
+    }
 }

@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
  * A rate limiter that allows a burst of one second's capacity. A request may overdraw it, in which case later requests
  * wait longer. Thread-safe and lock-free.
  */
-final class Quota {
+public final class Quota {
     private static final long BURST_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final long perSecond;
@@ -17,19 +17,19 @@ final class Quota {
     private final AtomicLong takenUntil;
 
     /** @param perSecond above 0 */
-    Quota(long perSecond, LongSupplier nanoTime) {
+    public Quota(long perSecond, LongSupplier nanoTime) {
         this.perSecond = perSecond;
         this.nanoTime = nanoTime;
         this.takenUntil = new AtomicLong(nanoTime.getAsLong() - BURST_NANOS);
     }
 
     /** @return 0 if something can be taken now; otherwise the milliseconds until then */
-    long waitMillis() {
+    public long waitMillis() {
         long ahead = takenUntil.get() - nanoTime.getAsLong();
         return ahead <= 0 ? 0 : TimeUnit.NANOSECONDS.toMillis(ahead) + 1;
     }
 
-    void take(long amount) {
+    public void take(long amount) {
         long nanos = (long) ((double) amount / perSecond * TimeUnit.SECONDS.toNanos(1));
         long now = nanoTime.getAsLong();
         takenUntil.updateAndGet(until -> now + Math.max(until - now, -BURST_NANOS) + nanos);

@@ -8,6 +8,7 @@ import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.transport.DiskSpaceTracker;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
@@ -59,6 +60,7 @@ public final class LocalReplica {
     private final ChangeLog changes = new ChangeLog();
     private final NodeClock clock;
     final StallDetector stalls;
+    final DiskSpaceTracker disks;
     volatile ActorRef<ReplicaLog.Command> log;
     /** Null while the binlog is being replayed, or after it failed. */
     private volatile Status status;
@@ -112,6 +114,7 @@ public final class LocalReplica {
         this.store = store;
         this.clock = node.clock();
         this.stalls = node.stalls();
+        this.disks = node.disks();
         this.readsServed = node.readsServed;
     }
 

@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.kv.Evaluator;
 import io.aitta.proto.record.v1.Split;
+import io.aitta.proto.v1.ErrorReason;
 import io.aitta.raft.Status;
 import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
@@ -64,7 +65,8 @@ class Proposer {
 
         var operations = new ArrayList<byte[]>();
         writes.forEach(write -> operations.addAll(write.operations()));
-        var result = evaluatorFor(status).evaluate(operations, local.nowMillis(), batchBytes);
+        evaluatorFor(status).rejectGrowth(local.disks.growthRejection(status.membership()));
+        var result = evaluator.evaluate(operations, local.nowMillis(), batchBytes);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
         var evaluated = new ArrayList<Replica.Write>(writes.size());
@@ -76,7 +78,12 @@ class Proposer {
             if (fitting > 0) {
                 evaluated.add(write.part(0, fitting));
             }
-            if (fitting < write.count()) {
+            if (fitting > 0 && fitting < write.count() && evaluator.wasSlow()) {
+                // The sender retries these at the back of the queue, so a pipeline of slow scripts cannot starve
+                // others.
+                write.part(fitting, write.count())
+                        .reject(ErrorReason.OVERLOADED, "a slow script has delayed the partition");
+            } else if (fitting < write.count()) {
                 rest.add(write.part(fitting, write.count()));
             }
         }

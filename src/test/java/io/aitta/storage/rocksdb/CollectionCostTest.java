@@ -65,6 +65,8 @@ class CollectionCostTest {
             emptied sorted set  | del q                      | zadd q 1 # 2 # 3 a#; zpopmin q 2
             delayed jobs        | zadd q 1e15 later          | zadd q # #; zrangebyscore q -inf # limit 0 1; zrem q #
             priorities          | zadd q 2e9 a 2e9 b 2e9 c 2e9 d 2e9 e | zadd q 100# h# 200# l#; zpopmin q; zpopmin q
+            capped stream       | del q                      | xadd q maxlen 10 # f v; xrange q - +; xrevrange q + -
+            acknowledged stream | xgroup create q g 0 mkstream | xadd q # f v; xreadgroup group g a streams q >; xautoclaim q g b 0 0; xpending q g; xack q g #; xdel q #
             stuck lease         | zadd q 0 stuck             | zadd q # #; zremrangebyscore q 1 (#; zrange q 0 -1
             """)
     void aQueueDoesNotSlowDown(String name, String setUp, String round) {

@@ -1,0 +1,279 @@
+package io.aitta.api;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.PartitionId;
+import io.aitta.kv.Operations;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.kv.redis.Scripts;
+import io.aitta.node.security.Quota;
+import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.PartitionAccess.GetReply;
+import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.partition.replica.PartitionAccess.WriteReply;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.ErrorReason;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * The cluster's scripts by SHA-1, for all tables. They are stored in {@code _meta}, and cached here. Data stays
+ * available without {@code _meta}: cached scripts and EVAL still work, and EVALSHA of other scripts gets NOSCRIPT, upon
+ * which clients send the source. Thread-safe.
+ */
+public final class ScriptRegistry {
+    /** Two hashes, so that an application that generates scripts for EVAL does not evict those that others loaded. */
+    private static final String LOADED = "scripts/loaded";
+
+    private static final String EVALUATED = "scripts/evaluated";
+
+    /** The capacity of each hash. The oldest scripts are evicted. */
+    private static final int STORED_BYTES = 16 << 20;
+
+    private static final int CACHED_BYTES = 4 << 20;
+
+    /** What a script counts for, beyond its size. */
+    private static final int OVERHEAD_BYTES = 2048;
+
+    /** Protects the orchestrator's writes from a flood of new scripts. */
+    private static final int STORED_BYTES_PER_SECOND = 1 << 20;
+
+    /** A cached script that is used is looked up this often, in the background, to notice SCRIPT FLUSH. */
+    private static final long RECHECK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long EVAL_WAIT_MILLIS = 2_000;
+    private static final long RETRY_MILLIS = 100;
+    private static final int SHA_LENGTH = 40;
+
+    private static final TableSettings SETTINGS = TableSettings.newBuilder()
+            .setMaxKeyBytes(SHA_LENGTH)
+            .setMaxNameBytes(SHA_LENGTH)
+            .setMaxValueBytes(Scripts.MAX_SOURCE_BYTES)
+            .build();
+
+    /** Besides the sources, a hash has their total size, and a queue of their SHAs in numbered fields. */
+    private static final Script STORE = Scripts.of(
+                    ByteString.copyFromUtf8(
+                            """
+            local hash, sha, source, capacity, overhead = KEYS[1], ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
+            local function add(field, amount) return redis.call('hincrby', hash, field, amount) end
+            if redis.call('hexists', hash, sha) == 1 then return end
+            local _, problem = loadstring(source:gsub('^#![^\\n]*', ''), '@user_script')
+            if problem then return {err = 'ERR Error compiling script (new function): ' .. problem} end
+            redis.call('hset', hash, sha, source, add('tail', 1), sha)
+            local bytes = add('bytes', #source + overhead)
+            while bytes > capacity do
+              local head = add('head', 1)
+              local oldest = redis.call('hget', hash, head)
+              bytes = add('bytes', -redis.call('hstrlen', hash, oldest) - overhead)
+              redis.call('hdel', hash, head, oldest)
+            end
+            """))
+            .toBuilder()
+            .setCallerMayWrite(true)
+            .build();
+
+    private record Cached(Script script, long checkedNanos) {}
+
+    private final PartitionAccess partitions;
+    private final Quota stores = new Quota(STORED_BYTES_PER_SECOND, System::nanoTime);
+    private final Cache<String, Cached> cache = CacheBuilder.newBuilder()
+            .maximumWeight(CACHED_BYTES)
+            .<String, Cached>weigher((sha, cached) -> cached.script().getSerializedSize() + OVERHEAD_BYTES)
+            .build();
+
+    public ScriptRegistry(PartitionAccess partitions) {
+        this.partitions = partitions;
+    }
+
+    /** Whether a command, named in lower case, is EVAL or one of its variants. */
+    public static boolean isEval(String name) {
+        return switch (name) {
+            case "eval", "eval_ro", "evalsha", "evalsha_ro" -> true;
+            default -> false;
+        };
+    }
+
+    /**
+     * Turns a command that {@link #isEval} into the one that a primary runs, with its script attached. Throws, or fails
+     * with, {@link RedisException}.
+     *
+     * @param arguments those after the name; at least one
+     */
+    public CompletableFuture<RedisCommand> resolve(String name, List<ByteString> arguments) {
+        var found = name.startsWith("evalsha") ? find(shaIn(arguments.get(0))) : register(arguments.get(0));
+        return found.thenApply(script -> RedisCommand.newBuilder()
+                .addArguments(ByteString.copyFromUtf8(name.endsWith("_ro") ? "evalsha_ro" : "evalsha"))
+                .addArguments(script.getShaBytes())
+                .addAllArguments(arguments.subList(1, arguments.size()))
+                .setScript(script)
+                .build());
+    }
+
+    private CompletableFuture<Script> find(String sha) {
+        return cached(sha, () -> {}).orElseGet(() -> read("hget", List.of(sha)).handle((replies, unavailable) -> {
+            if (unavailable != null || replies.get(0).getKind() != RedisReply.Kind.BULK) {
+                throw Scripts.notFound();
+            }
+            return remember(Scripts.of(replies.get(0).getText()));
+        }));
+    }
+
+    /** The script runs even if it cannot be stored. If it does not compile, its primary says so. */
+    private CompletableFuture<Script> register(ByteString source) {
+        return cached(Scripts.sha(source), () -> register(source)).orElseGet(() -> {
+            var script = remember(Scripts.of(source));
+            return stores.waitMillis() > 0
+                    ? CompletableFuture.completedFuture(script)
+                    : store(EVALUATED, script, source)
+                            .handle((stored, failure) -> script)
+                            .completeOnTimeout(script, EVAL_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+        });
+    }
+
+    /** Stores a script durably, and returns its SHA-1. Throws, or fails with, {@link RedisException}. */
+    public CompletableFuture<String> load(ByteString source) {
+        var script = Scripts.of(source);
+        return store(LOADED, script, source)
+                .thenApply(stored -> remember(script).getSha());
+    }
+
+    /** Returns the integer 1 or 0 for each. */
+    public CompletableFuture<List<RedisReply>> exist(List<ByteString> shas) {
+        return read("hexists", shas.stream().map(ScriptRegistry::shaIn).toList());
+    }
+
+    public CompletableFuture<Void> flush() {
+        return write(command("del", LOADED, EVALUATED)).thenRun(cache::invalidateAll);
+    }
+
+    /** Empty, which names no script, if the argument cannot be a SHA-1. */
+    private static String shaIn(ByteString argument) {
+        return argument.size() == SHA_LENGTH ? argument.toStringUtf8().toLowerCase(Locale.ROOT) : "";
+    }
+
+    private Script remember(Script script) {
+        cache.put(script.getSha(), new Cached(script, System.nanoTime()));
+        return script;
+    }
+
+    /** @param ifGone runs later if the cached script turns out not to be stored */
+    private Optional<CompletableFuture<Script>> cached(String sha, Runnable ifGone) {
+        var cached = cache.getIfPresent(sha);
+        if (cached != null && System.nanoTime() - cached.checkedNanos() > RECHECK_NANOS) {
+            remember(cached.script());
+            read("hexists", List.of(sha)).thenAccept(replies -> {
+                if (replies.get(0).getInteger() == 0) {
+                    cache.invalidate(sha);
+                    ifGone.run();
+                }
+            });
+        }
+        return Optional.ofNullable(cached).map(Cached::script).map(CompletableFuture::completedFuture);
+    }
+
+    // ---- requests to _meta, which are all idempotent
+
+    private CompletableFuture<Void> store(String hash, Script script, ByteString source) {
+        long waitMillis = stores.waitMillis();
+        if (waitMillis > EVAL_WAIT_MILLIS) {
+            throw new RedisException(ErrorReason.OVERLOADED, "TRYAGAIN too many scripts are being loaded");
+        }
+        stores.take(source.size() + OVERHEAD_BYTES);
+        var command =
+                command("evalsha", STORE.getSha(), 1, hash, script.getSha(), source, STORED_BYTES, OVERHEAD_BYTES);
+        return delay(waitMillis).thenCompose(due -> write(command.setScript(STORE)));
+    }
+
+    private CompletableFuture<Void> write(RedisCommand.Builder command) {
+        byte[] operation = Operations.encode(Operation.newBuilder().setRedis(request(command)), null);
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        return retry(
+                        () -> partitions.write(PartitionId.META, operation, Acknowledgement.QUORUM, deadline),
+                        WriteReply.Done.class,
+                        deadline)
+                .thenAccept(ScriptRegistry::requireSuccess);
+    }
+
+    private static void requireSuccess(WriteReply.Done done) {
+        try {
+            var outcome = Outcome.parseFrom(done.outcome());
+            if (outcome.hasRejected()) {
+                throw ApiException.rejectedByReplica(outcome.getRejected());
+            } else if (outcome.getRedis().getKind() == RedisReply.Kind.ERROR) {
+                throw new RedisException(outcome.getRedis().getText().toStringUtf8());
+            }
+        } catch (InvalidProtocolBufferException corrupt) {
+            throw new IllegalStateException("an outcome does not decode", corrupt);
+        }
+    }
+
+    /** Reads each script's field, from the hash that has it. */
+    private CompletableFuture<List<RedisReply>> read(String name, List<String> shas) {
+        var gets = shas.stream()
+                .flatMap(sha -> Stream.of(command(name, LOADED, sha), command(name, EVALUATED, sha)))
+                .map(command ->
+                        GetOperation.newBuilder().setRedis(request(command)).build())
+                .toList();
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        return retry(
+                        () -> partitions.get(PartitionId.META, gets, ReadLevel.STRONG, deadline),
+                        GetReply.Found.class,
+                        deadline)
+                .thenApply(found -> Lists.transform(Lists.partition(found.outcomes(), 2), both -> {
+                    var loaded = both.get(0).getRedis();
+                    return loaded.getKind() == RedisReply.Kind.BULK || loaded.getInteger() == 1
+                            ? loaded
+                            : both.get(1).getRedis();
+                }));
+    }
+
+    private static <T> CompletableFuture<T> retry(
+            Supplier<CompletionStage<?>> attempt, Class<T> success, long deadline) {
+        return attempt.get().toCompletableFuture().thenCompose(response -> {
+            if (success.isInstance(response)) {
+                return CompletableFuture.completedFuture(success.cast(response));
+            } else if (TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime()) > RETRY_MILLIS) {
+                return delay(RETRY_MILLIS).thenCompose(due -> retry(attempt, success, deadline));
+            }
+            throw response instanceof Rejection rejection
+                    ? ApiException.of(rejection)
+                    : ApiException.outcomeUnknown("_meta did not respond", true);
+        });
+    }
+
+    private static CompletableFuture<Void> delay(long millis) {
+        return new CompletableFuture<Void>().completeOnTimeout(null, millis, TimeUnit.MILLISECONDS);
+    }
+
+    private static RedisRequest request(RedisCommand.Builder command) {
+        return RedisRequest.newBuilder().addCommands(command).setTable(SETTINGS).build();
+    }
+
+    private static RedisCommand.Builder command(Object... words) {
+        var command = RedisCommand.newBuilder();
+        for (Object word : words) {
+            command.addArguments(word instanceof ByteString bytes ? bytes : ByteString.copyFromUtf8(word.toString()));
+        }
+        return command;
+    }
+}

@@ -1,0 +1,105 @@
+package io.aitta.api.redis;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.api.ScriptRegistry;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.node.security.Role;
+import io.aitta.proto.record.v1.RedisCommand;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+
+/**
+ * EVAL, its variants, and SCRIPT. Their work with the {@link ScriptRegistry} is done before they start or are queued,
+ * while later commands of the connection wait. So a script keeps its place in a pipeline or transaction.
+ */
+final class ScriptCommands {
+    private static final int MAX_SHAS = 1_000;
+
+    private static final List<String> HELP = List.of(
+            "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+            "EXISTS <sha1> [<sha1> ...]",
+            "    Tell whether the cluster has these scripts.",
+            "FLUSH [ASYNC|SYNC]",
+            "    Remove all scripts.",
+            "KILL",
+            "    Does nothing: a script is aborted at its time limit.",
+            "LOAD <script>",
+            "    Store a script without running it.");
+
+    private ScriptCommands() {}
+
+    /** Starts the work that a request must wait for. Returns null if there is none. */
+    static CompletableFuture<Command.Handler> prepare(Request request) {
+        String name = request.command.name();
+        if (!ScriptRegistry.isEval(name) && !name.equals("script")) {
+            return null;
+        }
+        try {
+            if (!request.command.takes(request.size()) || !has(request, Role.READ_ONLY)) {
+                // The dispatcher rejects it with a better message, and does not ask for the plan.
+                throw new RedisException("NOPERM the token may not use scripts");
+            }
+            if (name.equals("script")) {
+                return script(request).thenApply(reply -> planned -> reply);
+            }
+            return request.services.scripts().resolve(name, request.from(1)).thenApply(command -> {
+                request.script = command.getScript();
+                return planned -> evaluate(planned, command);
+            });
+        } catch (RuntimeException rejected) {
+            return CompletableFuture.failedFuture(rejected);
+        }
+    }
+
+    static Plan plan(Request request) {
+        try {
+            return request.prepared.join().plan(request);
+        } catch (CompletionException failure) {
+            throw Errors.of(failure.getCause());
+        }
+    }
+
+    private static Plan evaluate(Request request, RedisCommand command) {
+        var script = command.getScript().toBuilder().setCallerMayWrite(has(request, Role.READ_WRITE));
+        return new CommandPlanner(request, command.toBuilder().setScript(script).build()).plan(Reply::value);
+    }
+
+    private static boolean has(Request request, Role role) {
+        return request.client.caller != null && request.client.caller.has(role, request.client.table);
+    }
+
+    private static CompletableFuture<Reply> script(Request request) {
+        var scripts = request.services.scripts();
+        switch (request.word(1)) {
+            case "LOAD":
+                return scripts.load(arguments(request, 1, 1).get(0)).thenApply(Reply::bulk);
+            case "EXISTS":
+                return scripts.exist(arguments(request, 1, MAX_SHAS))
+                        .thenApply(flags -> Reply.array(Lists.transform(flags, Reply::value)));
+            case "FLUSH":
+                if (!arguments(request, 0, 1).isEmpty() && !request.word(2).matches("A?SYNC")) {
+                    throw new RedisException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+                } else if (request.client.isInTransaction()) {
+                    throw new RedisException("ERR 'script|flush' is not possible within a transaction");
+                }
+                request.services.permissions().require(request, caller -> caller.requireEverywhere(Role.READ_WRITE));
+                return scripts.flush().thenApply(done -> Reply.OK);
+            case "KILL":
+                throw new RedisException("NOTBUSY No scripts in execution right now.");
+            case "HELP":
+                return CompletableFuture.completedFuture(Reply.array(Lists.transform(HELP, Reply::status)));
+            default:
+                throw request.unknownSubcommand();
+        }
+    }
+
+    private static List<ByteString> arguments(Request request, int min, int max) {
+        var arguments = request.from(2);
+        if (arguments.size() < min || arguments.size() > max) {
+            throw request.wrongSubcommandArity();
+        }
+        return arguments;
+    }
+}

@@ -1,0 +1,161 @@
+package io.aitta.kv.redis;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.KeyHash;
+import io.aitta.kv.KeySpace;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.record.v1.Script;
+import java.util.List;
+import java.util.Set;
+
+/** One call of a script: its keys and arguments, and the rules for the commands that it sends. */
+final class ScriptCall {
+    /** The commands of the Redis port that Redis would know in a script. */
+    private static final Set<String> NOT_ALLOWED = Set.of(
+            "auth",
+            "client",
+            "cluster",
+            "command",
+            "config",
+            "dbsize",
+            "discard",
+            "eval",
+            "eval_ro",
+            "evalsha",
+            "evalsha_ro",
+            "exec",
+            "flushall",
+            "flushdb",
+            "hello",
+            "info",
+            "monitor",
+            "multi",
+            "psubscribe",
+            "quit",
+            "randomkey",
+            "reset",
+            "script",
+            "select",
+            "subscribe",
+            "unwatch",
+            "watch");
+
+    private static final int FIRST_KEY = 3;
+
+    private final Invocation call;
+    private final int keyCount;
+    private final boolean isReadOnly;
+
+    /**
+     * The receiving node turns EVAL into EVALSHA, and attaches the script. Read-only scripts run on the primary too.
+     * All count as SHRINK, because the rule for full disks applies to each of their commands.
+     */
+    static void register(Registry registry) {
+        registry.add(
+                "evalsha", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, false)::run);
+        registry.add(
+                "evalsha_ro", -3, DataCommand.Access.SHRINK, Keys.counted(2), call -> new ScriptCall(call, true)::run);
+    }
+
+    private ScriptCall(Invocation call, boolean isReadOnlyCommand) {
+        this.call = call;
+        long count = call.integer(2);
+        if (count < 0 || count > call.size() - FIRST_KEY) {
+            throw new RedisException(
+                    "ERR Number of keys can't be " + (count < 0 ? "negative" : "greater than number of args"));
+        } else if (script().getCode().isEmpty()) {
+            throw Scripts.notFound();
+        } else if (isReadOnlyCommand && script().getWrites()) {
+            throw new RedisException("ERR Can not execute a script with write flag using *_ro command.");
+        } else if (script().getNoCluster() && call.table().getSharded()) {
+            throw new RedisException("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+        }
+        keyCount = (int) count;
+        isReadOnly = isReadOnlyCommand || script().hasWrites() && !script().getWrites();
+    }
+
+    private RedisReply run(KeySpace keys) {
+        return ScriptEngine.run(this, keys);
+    }
+
+    Script script() {
+        return call.script();
+    }
+
+    List<ByteString> declaredKeys() {
+        return call.from(FIRST_KEY).subList(0, keyCount);
+    }
+
+    List<ByteString> arguments() {
+        return call.from(FIRST_KEY + keyCount);
+    }
+
+    boolean isPermitted(DataCommand command) {
+        return command.isRead() || script().getCallerMayWrite();
+    }
+
+    /** @throws RedisException if the script may not send this command */
+    RedisReply execute(RedisCommand command, KeySpace keys, Runnable checkLimits) {
+        String name = command.getArguments(0).toStringUtf8();
+        if (NOT_ALLOWED.contains(name)) {
+            throw new RedisException("ERR This Redis command is not allowed from script");
+        }
+        var arguments = new Arguments(name, command.getArgumentsList());
+        if (name.equals("keys") || name.equals("scan")) {
+            var scan =
+                    new ScriptScan(keys, call.table().getSharded() ? this::isInDeclaredSlot : key -> true, checkLimits);
+            return name.equals("keys") ? scan.all(requireArity(arguments, 2)) : scan.page(requireArity(arguments, -2));
+        }
+        var definition = DataCommands.find(command);
+        if (definition == null) {
+            return executePortCommand(name, arguments, keys);
+        }
+        requireArity(arguments, definition.arity());
+        if (isReadOnly && !definition.isRead()) {
+            throw new RedisException("ERR Write commands are not allowed from read-only scripts.");
+        } else if (!isPermitted(definition)) {
+            throw new RedisException(
+                    "NOPERM the token may not write to this table, so the script cannot run '" + name + "'");
+        } else if (call.table().getSharded()
+                && !DataCommands.keysOf(command).stream().allMatch(this::isInDeclaredSlot)) {
+            throw new RedisException("ERR Script attempted to access keys that do not hash to the same slot");
+        } else if (name.startsWith("xread") && definition.blocking(arguments).isPresent()) {
+            throw new RedisException("ERR " + name + " command is not allowed with BLOCK option from scripts");
+        }
+        if (definition.access() == DataCommand.Access.GROW) {
+            keys.requireDiskSpace();
+        }
+        return DataCommands.runWhole(command, call.table(), keys);
+    }
+
+    private boolean isInDeclaredSlot(ByteString key) {
+        return keyCount > 0
+                && KeyHash.slotOf(key.toByteArray())
+                        == KeyHash.slotOf(call.bytes(FIRST_KEY).toByteArray());
+    }
+
+    /** The commands that the Redis port serves outside of scripts. */
+    private RedisReply executePortCommand(String name, Arguments arguments, KeySpace keys) {
+        return switch (name) {
+            case "echo" -> Replies.bulk(requireArity(arguments, 2).bytes(1));
+            case "ping" ->
+                arguments.size() == 1
+                        ? Replies.status("PONG")
+                        : Replies.bulk(requireArity(arguments, 2).bytes(1));
+            case "time" ->
+                Replies.array(
+                        Replies.bulk(Long.toString(keys.nowMillis() / 1000)),
+                        Replies.bulk(Long.toString(keys.nowMillis() % 1000 * 1000)));
+            case "wait" -> Replies.integer(0);
+            default -> throw new RedisException("ERR Unknown Redis command called from script");
+        };
+    }
+
+    private static Arguments requireArity(Arguments arguments, int arity) {
+        if (arity >= 0 ? arguments.size() != arity : arguments.size() < -arity) {
+            throw new RedisException("ERR Wrong number of args calling Redis command from script");
+        }
+        return arguments;
+    }
+}

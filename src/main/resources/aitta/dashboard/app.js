@@ -136,7 +136,7 @@ function show() {
   map.show({ nodes, partitions, tables: topology?.tables ?? [], orchestrator: topology?.orchestrator_node, loads });
   charts.forEach((chart) => chart.draw());
   showNodes(tables.nodes, listed, loads);
-  showTables(tables.tables, topology?.tables ?? [], feeds.info.data, lagsByTable(partitions));
+  showTables(tables.tables, topology?.tables ?? [], feeds.info.data, partitions);
   keys.offer(topology?.tables ?? []);
   if (feeds.migrations.data) {
     showMigrations(feeds.migrations.data);
@@ -189,14 +189,6 @@ function loadsByNode() {
     }
   }
   return loads;
-}
-
-function lagsByTable(partitions) {
-  const lags = new Map();
-  for (const partition of partitions) {
-    lags.set(partition.table, Math.max(lags.get(partition.table) ?? 0, maxLag(partition)));
-  }
-  return lags;
 }
 
 const minorityWarning = () => feeds.nodes.data?.minority_warning;

@@ -2,7 +2,7 @@
 
 import { attribute, el, follow, text } from './dom.js';
 import { bytes, count, plural, rate, span, words } from './format.js';
-import { flagOf, isLive, nameOf } from './model.js';
+import { flagOf, isLive, nameOf, slotsOf } from './model.js';
 
 /** More cells than this help nobody, and slow the page down. */
 const MAX_CELLS = 6000;
@@ -208,6 +208,11 @@ export class ClusterMap {
       el('h3', {}, `Partition ${nameOf(partition)}`),
       facts([
         ['State', partition.state && !partition.state.endsWith('UNSPECIFIED') ? words(partition.state) : null],
+        ['Slots', slotsOf(partition)],
+        ['Split from', partition.parent],
+        ['Size', partition.load ? bytes(partition.load.store_bytes) : null],
+        ['Busy', partition.load ? `${partition.load.busy_percent} %` : null],
+        ['Hot slot', partition.load?.hot_slot],
         ['Term', count(partition.term)],
         ['Voters wanted', partition.replicas_wanted],
         ['Migration', partition.migration && partition.migration !== '0' ? `#${partition.migration}` : null],

@@ -14,12 +14,20 @@ export const membersOf = (nodes) => nodes.filter((node) => node.state !== 'NODE_
 
 export const nameOf = (partition) => `${partition.table}/${partition.partition}`;
 
+/** Whether the partition is the child of a split in progress. Its replicas are only just starting. */
+export const isSplitting = (partition) => partition.parent !== undefined && number(partition.term) === 0;
+
+export const slotsOf = (partition) => `${number(partition.first_slot)}–${number(partition.last_slot)}`;
+
 /** Returns a replica's flag (`bad`, `busy`, `lag`, or empty if it is healthy) and a description. */
 export function flagOf(replica, partition, nodes) {
   const node = nodes.get(replica.node);
   const state = replica.state;
   if (node && !isLive(node)) {
     return ['bad', `its node is ${words(node.state)}`];
+  }
+  if (isSplitting(partition)) {
+    return ['busy', `is being split from partition ${partition.parent}`];
   }
   if (state?.failed) {
     return ['bad', 'not recovered, or its binlog has failed'];
@@ -50,7 +58,7 @@ export function flagOf(replica, partition, nodes) {
 
 /** Whether the partition has no primary, or its primary's node is down. */
 export function lacksPrimary(partition, nodes) {
-  if (partition.state && partition.state !== 'PARTITION_STATE_UNSPECIFIED') {
+  if (!isSplitting(partition) && partition.state && partition.state !== 'PARTITION_STATE_UNSPECIFIED') {
     return partition.state === 'PARTITION_STATE_NO_PRIMARY';
   }
   const primary = partition.replicas.find((replica) => replica.role === 'ROLE_PRIMARY');
@@ -88,13 +96,17 @@ export function attention(nodes, partitions, topology, since, minorityWarning) {
   if (thin.length > 0) {
     tell('warn', 'thin', `${some(thin)} with fewer live replicas than wanted`);
   }
-  const failed = partitions.filter((partition) => partition.replicas.some((replica) => replica.state?.failed));
+  const failed = partitions.filter((partition) => !isSplitting(partition) && partition.replicas.some((replica) => replica.state?.failed));
   if (failed.length > 0) {
     tell('bad', 'failed', `${some(failed)} with a failed replica`);
   }
   const late = partitions.filter((partition) => maxLag(partition) > LAG_WORTH_TELLING);
   if (late.length > 0) {
     tell('warn', 'late', `${some(late)} with a replica more than ${LAG_WORTH_TELLING} entries behind`);
+  }
+  const hot = partitions.filter((partition) => partition.load?.hot_slot !== undefined);
+  if (hot.length > 0) {
+    tell('warn', 'hot', `${some(hot)} with a hot key, which the slow log names`);
   }
   if (topology?.balancing_paused) {
     tell('warn', 'balancing', 'balancing is paused');

@@ -2,7 +2,7 @@
 
 import { attribute, byId, el, follow, ListTable, text } from './dom.js';
 import { bytes, clock, count, latency, millis, number, plural, rate, roundMillis, span, visible, words } from './format.js';
-import { isLive } from './model.js';
+import { isLive, isSplitting, maxLag, nameOf, slotsOf } from './model.js';
 
 const UNKNOWN = '–';
 
@@ -61,7 +61,7 @@ export function tablesTable() {
     byId('tables-table'),
     [
       { label: 'Table', head: true, of: ({ table }) => table.name },
-      { label: 'Partitions', number: true, of: ({ table }) => count(table.partitions) },
+      { label: 'Partitions', number: true, of: ({ table }) => count(table.partitions) + (table.partitions_wanted ? ` → ${table.partitions_wanted}` : '') },
       { label: 'Replicas', number: true, of: ({ table }) => count(table.replicas) },
       { label: 'Too few replicas', number: true, of: ({ table, status }) => count(status?.under_replicated ?? table.under_replicated) },
       { label: 'Size', number: true, of: ({ status }) => known(status?.store_bytes, bytes) },
@@ -69,11 +69,24 @@ export function tablesTable() {
       { label: 'Writes', number: true, of: ({ status }) => known(status?.traffic?.writes_per_second, rate) },
       { label: 'Read p99', number: true, of: ({ status }) => latency(status?.traffic?.read_p99_millis) },
       { label: 'Write p99', number: true, of: ({ status }) => latency(status?.traffic?.write_p99_millis) },
-      { label: 'Max lag', number: true, of: ({ status, lag }) => count(status?.max_lag ?? lag) },
+      { label: 'Max lag', number: true, of: ({ status, own }) => count(status?.max_lag ?? Math.max(0, ...own.map(maxLag))) },
       { label: 'Time to live', number: true, of: ({ table }) => timeToLive(table) },
+      { label: 'Kind', of: ({ table }) => (table.sharded ? 'sharded' : 'single') },
+      { label: 'Slots', of: ({ own }) => slotBar(own) },
     ],
     { caption: 'Tables', keyOf: ({ table }) => table.name, empty: 'There is no table.' },
   );
+}
+
+/** A table's slots, with a segment for each partition. */
+function slotBar(partitions) {
+  const segments = partitions.sort((a, b) => a.first_slot - b.first_slot).map((partition) => {
+    const size = partition.load ? `, ${bytes(partition.load.store_bytes)}` : '';
+    const segment = el('span', { title: `${nameOf(partition)}: slots ${slotsOf(partition)}${size}`, 'data-splitting': isSplitting(partition) ? 'true' : null });
+    segment.style.setProperty('flex-grow', partition.last_slot - partition.first_slot + 1);
+    return segment;
+  });
+  return el('span', { class: 'slots', role: 'img', 'aria-label': plural(partitions.length, 'slot range') }, ...segments);
 }
 
 function timeToLive(table) {
@@ -81,10 +94,12 @@ function timeToLive(table) {
   return value > 0 ? span(value) : 'none';
 }
 
-export function showTables(list, tables, info, lags) {
+export function showTables(list, tables, info, partitions) {
+  const byTable = new Map(tables.map((table) => [table.name, []]));
+  partitions.forEach((partition) => byTable.get(partition.table)?.push(partition));
   const statuses = new Map((info?.tables ?? []).map((status) => [status.table, status]));
   list.show(
-    tables.map((table) => ({ table, status: statuses.get(table.name), lag: lags.get(table.name) ?? 0 })),
+    tables.map((table) => ({ table, status: statuses.get(table.name), own: byTable.get(table.name) })),
     (row, { table, status }) => attribute(row, 'data-flag', number(status?.without_primary) > 0 ? 'bad' : number(table.under_replicated) > 0 ? 'warn' : null),
   );
 }
@@ -185,6 +200,7 @@ function stages(one) {
 
 export function showSlowLog(table, data) {
   const silent = data.silent_nodes?.length > 0 ? `, ${data.silent_nodes.join(', ')} did not respond` : '';
-  text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${silent}`);
+  const hot = (data.hot_keys ?? []).map((one) => `, hot key ${visible(one.key)} in ${nameOf(one)}`).join('');
+  text(byId('slow-log-summary'), `requests over ${roundMillis(data.threshold_millis)}${silent}${hot}`);
   table.show(data.requests ?? []);
 }

@@ -1,10 +1,13 @@
 package io.aitta.kv;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.redis.DataCommands;
 import io.aitta.proto.record.v1.DeleteRangeOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.v1.TransactionOperation;
 import io.aitta.proto.v1.TransactionRequest;
+import java.util.ArrayList;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
@@ -95,5 +98,15 @@ final class OperationKeys {
 
     private static void add(CRC32C crc, ByteString key) {
         crc.update(key.asReadOnlyByteBuffer());
+    }
+
+    static Optional<ByteString> firstKeyOf(Operation operation) {
+        var keys = new ArrayList<ByteString>();
+        if (operation.hasRedis()) {
+            operation.getRedis().getCommandsList().forEach(command -> keys.addAll(DataCommands.keysOf(command)));
+        } else {
+            forEach(operation, keys::add);
+        }
+        return keys.stream().findFirst();
     }
 }

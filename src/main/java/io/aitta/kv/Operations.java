@@ -147,4 +147,10 @@ public final class Operations {
         }
         return operation.build().toByteArray();
     }
+
+    /** The first key of an encoded operation; empty if it has none, or is not valid. */
+    public static Optional<ByteString> firstKeyOf(byte[] encoded) {
+        return OperationValidator.decode(UnsafeByteOperations.unsafeWrap(encoded))
+                .flatMap(OperationKeys::firstKeyOf);
+    }
 }

@@ -155,7 +155,8 @@ final class Node implements AutoCloseable {
             NodeRpcClient calls,
             BulkReads bulkReads,
             PartitionRouter router,
-            TopologyMessageCache messages) {}
+            TopologyMessageCache messages,
+            Routing tables) {}
 
     private record ReplicaServices(
             ActorRef<ReplicaHost.Command> host, AdmissionControl admission, StorageGauges gauges) {}
@@ -288,7 +289,7 @@ final class Node implements AutoCloseable {
                 router.behavior(),
                 "partition-router",
                 Props.empty().withDispatcherFromConfig(ReplicaContext.DISPATCHER)));
-        return new RoutingParts(entities, calls, bulkReads, router, messages);
+        return new RoutingParts(entities, calls, bulkReads, router, messages, new Routing(messages));
     }
 
     /** Starts the Raft transport, and returns it with everything else that a replica needs. */
@@ -340,7 +341,8 @@ final class Node implements AutoCloseable {
         var snapshotLimits = sections.snapshotLimits();
         spawn(SnapshotServer.create(replicas, snapshotLimits), SnapshotServer.NAME);
         var admission = new AdmissionControl(settings.limits());
-        var gauges = new StorageGauges(store, directory.path(), admission);
+        var gauges = new StorageGauges(
+                store, directory.path(), admission, routing.tables().slotRule());
         spawn(
                 NodeAgent.create(new NodeAgent.Parts(
                         self,
@@ -371,8 +373,16 @@ final class Node implements AutoCloseable {
         var messages = parts.messages();
         var admission = services.admission();
         var slowThreshold = Duration.ofNanos(metrics.slowLog().thresholdNanos());
-        var routing = new Routing(messages);
-        var admin = new AdminServiceFactory(view, messages, monitor, agents, slowThreshold, router, settings.limits())
+        var routing = parts.tables();
+        var admin = new AdminServiceFactory(
+                        view,
+                        messages,
+                        monitor,
+                        agents,
+                        slowThreshold,
+                        router,
+                        settings.limits(),
+                        OrchestratorSettings.splits(settings.config()))
                 .create(orchestrator);
         var keyBrowser = new KeyBrowser(router, routing, settings.limits());
         var settingsReport = new SettingsReport(settings.config());

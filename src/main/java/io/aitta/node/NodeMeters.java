@@ -193,6 +193,18 @@ final class NodeMeters {
                 view,
                 source -> source.current().moves().inProgress().size());
         gauge(
+                "aitta.splits.in.progress",
+                "Splits in the cluster whose new partition has no primary yet",
+                view,
+                source -> source.current().splitting().size() / 2.0);
+        gauge(
+                "aitta.partitions.from.splits",
+                "Partitions of the cluster that splits have created",
+                view,
+                source -> source.current().partitions().stream()
+                        .filter(partition -> partition.message().hasParent())
+                        .count());
+        gauge(
                 "aitta.orchestrator.here",
                 "1 if the orchestrator runs on this node, else 0",
                 messages,

@@ -5,8 +5,10 @@ import io.aitta.node.config.HealthSettings;
 import io.aitta.node.health.Fault;
 import io.aitta.raft.Status;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -43,10 +45,18 @@ final class NodeProbes {
             long diskBusyNanos,
             boolean storeNeedsReopening) {}
 
+    /** How long a new replica of a ready node may take to start. Otherwise each split would make all its nodes unready. */
+    private static final long START_GRACE_NANOS = Duration.ofSeconds(5).toNanos();
+
     private final Supplier<State> state;
     private final HealthSettings settings;
     /** Never reset, so that later problems do not fail the startup probe. */
     private volatile boolean started;
+
+    /** When each replica begins to count for readiness. */
+    private final Map<PartitionId, Long> countsFromNanos = new ConcurrentHashMap<>();
+
+    private volatile boolean wasReady;
 
     NodeProbes(Supplier<State> state, HealthSettings settings) {
         this.state = state;
@@ -99,6 +109,7 @@ final class NodeProbes {
         var reason = joinProblem(now).or(() -> healthProblem(now)).or(() -> replicaProblem(now));
         // Ready implies started, even if the startup probe has not run yet.
         if (reason.isEmpty()) {
+            wasReady = true;
             started = true;
         }
         return reason;
@@ -114,8 +125,15 @@ final class NodeProbes {
                 .or(now::diskTrouble);
     }
 
-    private static Optional<String> replicaProblem(State now) {
-        for (var partition : now.held().get()) {
+    private Optional<String> replicaProblem(State now) {
+        var held = now.held().get();
+        long nanos = System.nanoTime();
+        countsFromNanos.keySet().retainAll(held);
+        held.forEach(partition -> countsFromNanos.putIfAbsent(partition, nanos + (wasReady ? START_GRACE_NANOS : 0)));
+        for (var partition : held) {
+            if (wasReady && nanos - countsFromNanos.getOrDefault(partition, nanos) < 0) {
+                continue;
+            }
             if (now.isLearner().test(partition)) {
                 // Learners are not needed for availability, so one that is still fetching a snapshot does not affect
                 // readiness.

@@ -37,7 +37,7 @@ final class SampledMeters {
     private static final Logger LOG = LoggerFactory.getLogger(SampledMeters.class);
     private static final String OTHER = "(other)";
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final ResourceUsage NOTHING = new ResourceUsage(Map.of(), 0, 0, 0);
+    private static final ResourceUsage NOTHING = new ResourceUsage(Map.of(), 0, 0, 0, Map.of());
 
     /** @param journalBytes gives the size of the journal on disk */
     record Sources(

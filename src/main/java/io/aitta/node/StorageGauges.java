@@ -1,6 +1,7 @@
 package io.aitta.node;
 
 import io.aitta.api.AdmissionControl;
+import io.aitta.api.SlotRule;
 import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
@@ -18,7 +19,8 @@ import org.slf4j.LoggerFactory;
  * Measures the data and the free disk space of a node. Values that cannot be read are reported as 0, and the reason is
  * logged. Thread-safe.
  */
-record StorageGauges(Store store, Path directory, AdmissionControl admission) implements Supplier<ResourceUsage> {
+record StorageGauges(Store store, Path directory, AdmissionControl admission, SlotRule slotRule)
+        implements Supplier<ResourceUsage> {
     private static final Logger LOG = LoggerFactory.getLogger(StorageGauges.class);
 
     @Override
@@ -32,7 +34,7 @@ record StorageGauges(Store store, Path directory, AdmissionControl admission) im
         } catch (IOException failure) {
             LOG.warn("Cannot read the free disk space of {}", directory, failure);
         }
-        return new ResourceUsage(storeBytes(), all, free, admission.requests());
+        return new ResourceUsage(storeBytes(), all, free, admission.requests(), slotRule.recentCrossSlotRequests());
     }
 
     private Map<String, Long> storeBytes() {

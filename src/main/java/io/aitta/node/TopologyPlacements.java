@@ -157,8 +157,9 @@ final class TopologyPlacements implements Placements {
 
     @Override
     public Optional<NodeId> primaryOf(PartitionId partition) {
-        return topology.get()
-                .partition(partition)
+        var now = topology.get();
+        return now.partition(partition)
+                .map(now::routedLike)
                 .flatMap(PartitionInfo::primary)
                 .map(Primary::node);
     }

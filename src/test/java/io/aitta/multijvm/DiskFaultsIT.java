@@ -41,7 +41,6 @@ class DiskFaultsIT {
     private static final Cluster.Plan PLAN = Cluster.Plan.of(3)
             .withLoopDisks()
             .with(
-                    "aitta.table.default-partitions=4",
                     "aitta.health.hung-after=4 s",
                     "aitta.health.reserve=" + RESERVE_BYTES,
                     // The space of deleted data is reclaimed soon.

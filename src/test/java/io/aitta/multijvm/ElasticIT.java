@@ -2,13 +2,20 @@ package io.aitta.multijvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.aitta.Await;
+import io.aitta.common.KeyHash;
 import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -35,26 +42,27 @@ class ElasticIT {
                         .with(
                                 "aitta.orchestrator.repair-after=3s",
                                 "aitta.orchestrator.return-primary-after=2s",
-                                "aitta.table.default-partitions=8"))
+                                "aitta.split.spread-size=256 KiB",
+                                "aitta.table.default-partitions=2"))
                 .start();
         var commands = new AdminCommands(cluster);
         // The benchmark has its own table, because it writes before the load starts to watch the default table,
         // and that watch must see every write.
         cluster.client(DEADLINE)
                 .admin()
-                .createTable(CreateTableRequest.newBuilder()
-                        .setName("bench")
-                        .setPartitions(8)
-                        .setReplicas(3)
-                        .build());
+                .createTable(CreateTableRequest.newBuilder().setName("bench").build());
+
+        fill(cluster);
         var bench = new PhasedBench(cluster, "bench", DEADLINE, RATE);
         try (var load = Load.on(cluster, TABLE, stage.random(), DEADLINE)) {
             bench.during("quiet", () -> Await.pass(Duration.ofSeconds(5)));
-            bench.during("grows from 3 to 5 nodes", () -> {
-                cluster.grow(2);
+            assertThat(cluster.partitionsOf("bench"))
+                    .as("partitions on three nodes")
+                    .isOne();
+            bench.during("grows from 3 to 6 nodes", () -> {
+                cluster.grow(3);
+                awaitEven(cluster);
                 commands.awaitSettled();
-                assertThat(commands.replicasOn(cluster.node(4))).isPositive();
-                assertThat(commands.replicasOn(cluster.node(5))).isPositive();
             });
             load.awaitProgress();
             bench.during("primaries transferred", () -> transfer(cluster, commands));
@@ -95,6 +103,54 @@ class ElasticIT {
             assertThat(load.failures()).as("requests that failed").isEmpty();
             load.verify();
         }
+    }
+
+    /** Writes 8 MiB, enough to spread over six nodes. */
+    private void fill(Cluster cluster) {
+        var table = cluster.client(DEADLINE).table("bench");
+        var value = new byte[2_048];
+        for (int first = 0; first < 4_096; first += 128) {
+            IntStream.range(first, first + 128)
+                    .mapToObj(i -> {
+                        stage.random().nextBytes(value);
+                        return table.set(ByteString.copyFromUtf8("ballast" + i), ByteString.copyFrom(value));
+                    })
+                    .toList()
+                    .forEach(write -> write.await());
+        }
+    }
+
+    /** Waits until each of six nodes has half of the table's slots, and two or three of its sixteen primaries. */
+    private void awaitEven(Cluster cluster) {
+        var slots = new TreeMap<String, Integer>();
+        var primaries = new TreeMap<String, Integer>();
+        Await.until(
+                () -> "slots " + slots + " and primaries " + primaries + " are even", Duration.ofSeconds(120), () -> {
+                    slots.clear();
+                    primaries.clear();
+                    cluster.topology().getPartitionsList().stream()
+                            .filter(one -> one.getTable().equals("bench"))
+                            .forEach(one -> one.getReplicasList().forEach(replica -> {
+                                slots.merge(
+                                        replica.getNode(), one.getLastSlot() - one.getFirstSlot() + 1, Integer::sum);
+                                primaries.merge(
+                                        replica.getNode(),
+                                        replica.getRole() == Role.ROLE_PRIMARY ? 1 : 0,
+                                        Integer::sum);
+                            }));
+                    return Collections.frequency(slots.values(), KeyHash.SLOTS / 2) == 6
+                            && Set.of(2, 3).containsAll(primaries.values());
+                });
+        var sizes = cluster
+                .client(DEADLINE)
+                .admin()
+                .getInfo(GetInfoRequest.newBuilder().setTable("bench").build())
+                .getNodesList()
+                .stream()
+                .flatMap(node -> node.getTablesList().stream())
+                .map(table -> table.getStoreBytes() >> 10)
+                .toList();
+        stage.say("slots %s, primaries %s, estimated KiB %s", slots, primaries, sizes);
     }
 
     /** The percentile, by the nearest-rank method. */

@@ -23,22 +23,23 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class FailoverIT {
     private static final Duration LIMIT = Duration.ofSeconds(5);
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(60);
-    private static final String TABLE = "default";
 
     @RegisterExtension
     final Stage stage = new Stage();
 
     private Cluster cluster;
+    private String tableName;
 
     @BeforeEach
     void takeCluster() {
         cluster = stage.shared(Cluster.Plan.of(3));
+        tableName = stage.ownTable();
     }
 
     @Test
     void killNine() {
         var victim = cluster.withMostPrimaries();
-        try (var gaps = new WriteGaps(cluster, TABLE, cluster.allBut(victim))) {
+        try (var gaps = new WriteGaps(cluster, tableName, cluster.allBut(victim))) {
             cluster.kill(victim);
             assertShort(gaps, "kill -9");
         }
@@ -48,7 +49,7 @@ class FailoverIT {
     void aPausedNodeIsNotRemoved() {
         var victim = cluster.withMostPrimaries();
         int restarts = cluster.restarts();
-        try (var gaps = new WriteGaps(cluster, TABLE, cluster.allBut(victim))) {
+        try (var gaps = new WriteGaps(cluster, tableName, cluster.allBut(victim))) {
             victim.pause();
             Await.pass(Duration.ofSeconds(8));
             victim.resume();
@@ -65,7 +66,7 @@ class FailoverIT {
         var second = cluster.allBut(first).get(0);
         int restarts = cluster.restarts();
         try (var firewall = new Firewall(cluster);
-                var gaps = new WriteGaps(cluster, TABLE, cluster.allBut(first))) {
+                var gaps = new WriteGaps(cluster, tableName, cluster.allBut(first))) {
             firewall.isolate(first);
             Await.pass(Duration.ofSeconds(15));
             assertShort(gaps, "black hole");
@@ -83,7 +84,7 @@ class FailoverIT {
         var first = cluster.orchestrator();
         var second = cluster.allBut(first).get(0);
         try (var firewall = new Firewall(cluster);
-                var gaps = new WriteGaps(cluster, TABLE, cluster.allBut(first))) {
+                var gaps = new WriteGaps(cluster, tableName, cluster.allBut(first))) {
             firewall.isolate(first);
             createTable(cluster.allBut(first));
             gaps.longest();
@@ -99,7 +100,7 @@ class FailoverIT {
     void aNodeWhoseReplicationPortIsBlockedLosesItsPrimariesAndTheOrchestrator() {
         var victim = cluster.orchestrator();
         try (var firewall = new Firewall(cluster);
-                var gaps = new WriteGaps(cluster, TABLE, cluster.allBut(victim))) {
+                var gaps = new WriteGaps(cluster, tableName, cluster.allBut(victim))) {
             firewall.blockPort(victim, victim.ports().replication());
             Probes.awaitFailure(victim, "/ready", "replication port");
             assertShort(gaps, "blocked replication port");
@@ -113,7 +114,7 @@ class FailoverIT {
     void aNodeThatLosesLargePacketsIsNotReady() {
         var victim = withPrimariesButNotTheOrchestrator();
         try (var firewall = new Firewall(cluster);
-                var gaps = new WriteGaps(cluster, TABLE, cluster.allBut(victim))) {
+                var gaps = new WriteGaps(cluster, tableName, cluster.allBut(victim))) {
             firewall.dropLargePackets(victim);
             Probes.awaitFailure(victim, "/ready", "large packets");
             assertShort(gaps, "lost large packets");

@@ -22,7 +22,7 @@ class OverloadIT {
 
     @Test
     void fiveNodesBesideCpuHogsSurviveAPartitionWithoutARestart() {
-        var cluster = stage.cluster(Cluster.Plan.of(5));
+        var cluster = stage.cluster(Cluster.Plan.of(5).with("aitta.table.default-partitions=5"));
         var hogs = Executors.newFixedThreadPool(HOGS);
         try (var firewall = new Firewall(cluster)) {
             cluster.start().awaitWhole();

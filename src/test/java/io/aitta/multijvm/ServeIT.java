@@ -182,7 +182,7 @@ class ServeIT {
     void aSecondProcessWithARunningNodesIdIsRejectedAndTheFirstKeepsServing() {
         var cluster = stage.shared(Cluster.Plan.of(3));
         var node = cluster.node(1);
-        try (var client = SteadyClient.on(cluster, "default", Duration.ofSeconds(5))) {
+        try (var client = SteadyClient.on(cluster, stage.ownTable(), Duration.ofSeconds(5))) {
             var second = serve(
                     "--node-id",
                     node.id,

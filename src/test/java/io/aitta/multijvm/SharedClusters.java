@@ -79,14 +79,17 @@ final class SharedClusters implements ExtensionContext.Store.CloseableResource {
         }
     }
 
-    /** Creates a table for a single test. */
+    /** Creates a table for a single test, with a primary on each node. */
     String ownTable(Cluster.Plan plan) {
         String table = "test-" + ++tables;
         clusters.get(plan)
                 .cluster
                 .client(TIMEOUT)
                 .admin()
-                .createTable(CreateTableRequest.newBuilder().setName(table).build());
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName(table)
+                        .setPartitions(plan.nodes())
+                        .build());
         return table;
     }
 

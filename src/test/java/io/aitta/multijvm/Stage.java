@@ -52,7 +52,7 @@ final class Stage implements BeforeEachCallback, AfterEachCallback, TestExecutio
         }
     }
 
-    /** Creates a table in the shared cluster for this test only. */
+    /** Creates a table in the shared cluster for this test only. Each node is primary of one partition. */
     String ownTable() {
         return sharedClusters.ownTable(sharedPlan);
     }

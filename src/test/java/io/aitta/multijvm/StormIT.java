@@ -28,7 +28,10 @@ class StormIT {
     void whateverHappensNothingAcknowledgedIsLostOrDoneTwiceAndNothingStaleIsRead() {
         var cluster = stage.cluster(Cluster.Plan.of(4)
                         .withCuttableLinks()
-                        .with("aitta.store.checkpoint-interval=2 s", "aitta.replication.catch-up-bytes=2 MiB"))
+                        .with(
+                                "aitta.table.default-partitions=4",
+                                "aitta.store.checkpoint-interval=2 s",
+                                "aitta.replication.catch-up-bytes=2 MiB"))
                 .start();
         var heavy = new HeavyClient(cluster, new Random(stage.random().nextLong()));
         try (var servers = LossyServers.before(cluster, stage.random());

@@ -87,6 +87,13 @@ class NodeProbesTest {
     }
 
     @Test
+    void the_child_of_a_split_does_not_make_a_node_unready_while_it_starts() {
+        assertThat(health.readinessProblem()).isEmpty();
+        source.held.put(new PartitionId("default", 1, 3), Optional.empty());
+        assertThat(health.readinessProblem()).isEmpty();
+    }
+
+    @Test
     void a_new_learner_does_not_make_a_node_unready() {
         source.learners.add(TWO);
         source.held.put(TWO, Optional.empty());

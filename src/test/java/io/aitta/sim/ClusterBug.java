@@ -16,6 +16,8 @@ enum ClusterBug {
     WRITE_WITHOUT_COMPARE,
     /** A new replica begins as an initial voter of its group. */
     FOUND_AGAIN,
+    /** A partition is split although one of its replicas is moving. */
+    SPLIT_WHILE_MOVING,
     /** A new orchestrator does not know of the moves that others have begun. */
     FORGET_MOVES
 }

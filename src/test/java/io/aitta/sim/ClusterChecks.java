@@ -147,9 +147,7 @@ final class ClusterChecks {
 
     private String unfinished(PartitionInfo partition) {
         Membership members = world.groupOf(partition.id()).membership();
-        boolean isSame = new HashSet<>(members.voters()).equals(new HashSet<>(partition.voters()))
-                && new HashSet<>(members.learners()).equals(new HashSet<>(partition.learners()));
-        if (!isSame) {
+        if (!isSame(members, partition)) {
             return partition + " has the members " + members;
         }
         List<SimMember> present = partition.replicas().stream()
@@ -167,5 +165,10 @@ final class ClusterChecks {
         return present.stream().allMatch(member -> member.store().applied().value() == furthest)
                 ? ""
                 : partition.id() + " is not the same everywhere";
+    }
+
+    static boolean isSame(Membership members, PartitionInfo partition) {
+        return new HashSet<>(members.voters()).equals(new HashSet<>(partition.voters()))
+                && new HashSet<>(members.learners()).equals(new HashSet<>(partition.learners()));
     }
 }

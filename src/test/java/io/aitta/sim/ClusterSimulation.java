@@ -8,6 +8,7 @@ import io.aitta.common.SizeLimits;
 import io.aitta.history.Operation;
 import io.aitta.orchestrator.balancer.Planner;
 import io.aitta.orchestrator.reconciler.Reconciler;
+import io.aitta.orchestrator.reconciler.SplitSettings;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
@@ -17,6 +18,8 @@ import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Command;
+import io.aitta.raft.Entry;
 import io.aitta.raft.Input;
 import io.aitta.raft.Membership;
 import io.aitta.raft.PeerMessage;
@@ -24,6 +27,7 @@ import io.aitta.raft.RaftConfig;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -59,6 +63,9 @@ final class ClusterSimulation {
     private final Map<NodeId, SimNode> nodes = new LinkedHashMap<>();
     private final Map<PartitionId, SimGroup> groups = new HashMap<>();
     private final Set<NodeId> cutOff = new HashSet<>();
+    /** The children that log entries create, by the identity of their batches. */
+    private final Map<byte[], PartitionId> splitEntries = new IdentityHashMap<>();
+
     private final ClusterTrouble trouble;
     private Topology topology = Topology.EMPTY;
     private SimOrchestrator orchestrator;
@@ -97,7 +104,8 @@ final class ClusterSimulation {
                 1_000 * Plan.MS,
                 3_000 * Plan.MS,
                 500 * Plan.MS,
-                true);
+                true,
+                SplitSettings.MANUAL);
         this.trouble = new ClusterTrouble(this);
         found(partitions);
     }
@@ -151,6 +159,7 @@ final class ClusterSimulation {
         every(500 * Plan.MS, () -> nodes.values().forEach(SimNode::reportPrimaries));
         every(100 * Plan.MS, this::keepAnOrchestrator);
         every(10 * Plan.MS, this::writeSomething);
+        every(200 * Plan.MS, () -> nodes.values().forEach(SimNode::continueSplits));
     }
 
     /** Ends the faults, and waits until the cluster is as the planner wants it. */
@@ -192,6 +201,10 @@ final class ClusterSimulation {
         }
         if (topology.tables().stream().anyMatch(TableInfo::balanceDue)) {
             return "a balance is due: " + plan;
+        }
+        if (topology.tables().stream().anyMatch(TableInfo::awaitsSplits)
+                || !topology.splitting().isEmpty()) {
+            return "splits are due: " + topology.tables() + topology.splitting();
         }
         String unfinished = checks.unfinished();
         boolean isCalm = orchestrator != null && orchestrator.isCalm();
@@ -362,6 +375,22 @@ final class ClusterSimulation {
     SimGroup group(PartitionInfo partition) {
         return groups.computeIfAbsent(
                 partition.id(), id -> new SimGroup(id, new Membership(partition.initialVoters(), List.of())));
+    }
+
+    byte[] splitEntry(PartitionId child) {
+        byte[] batch = operations.add(Operation.set("split", child.toString()), 0);
+        splitEntries.put(batch, child);
+        return batch;
+    }
+
+    /** A committed split creates the child's group. It starts empty: ShellSimulationTest covers the transfer of data. */
+    void committed(Entry entry, Membership members) {
+        PartitionId id = entry.command() instanceof Command.Data data ? splitEntries.get(data.batch()) : null;
+        if (id != null && !groups.containsKey(id)) {
+            PartitionInfo child = topology.partition(id).orElseThrow();
+            unless(ClusterChecks.isSame(members, child), "%s is split from a group of %s", child, members);
+            groups.put(id, new SimGroup(id, members));
+        }
     }
 
     SimGroup groupOf(PartitionId id) {

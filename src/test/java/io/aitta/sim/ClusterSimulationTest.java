@@ -34,10 +34,13 @@ class ClusterSimulationTest {
         long first = single != null ? single : 1;
         long count = single != null ? 1 : Tier.seeds("aitta.sim.clusters", 2, 15);
         long moves = 0;
+        long splits = 0;
         for (long seed = first; seed < first + count; seed++) {
-            moves += check(seed, FEW_PARTITIONS);
+            var world = check(seed, FEW_PARTITIONS);
+            moves += world.moves();
+            splits += world.topology().partitionsOf("t").size() - FEW_PARTITIONS;
         }
-        System.out.printf("%d clusters of %d partitions, %d moves%n", count, FEW_PARTITIONS, moves);
+        System.out.printf("%d clusters of %d partitions, %d moves, %d splits%n", count, FEW_PARTITIONS, moves, splits);
     }
 
     @ParameterizedTest
@@ -56,10 +59,9 @@ class ClusterSimulationTest {
         fail(bug + " went unnoticed in " + SEEDS_FOR_A_BUG + " clusters");
     }
 
-    private static long check(long seed, int partitions) {
+    private static ClusterSimulation check(long seed, int partitions) {
         try {
-            return ClusterSimulation.run(seed, ClusterBug.NONE, partitions, null)
-                    .moves();
+            return ClusterSimulation.run(seed, ClusterBug.NONE, partitions, null);
         } catch (AssertionError | RuntimeException broken) {
             var trace = new Trace();
             try {

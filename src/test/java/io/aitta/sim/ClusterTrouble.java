@@ -2,15 +2,19 @@ package io.aitta.sim;
 
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.topology.Halving;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Preference;
+import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
+import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.raft.Membership;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -49,6 +53,7 @@ final class ClusterTrouble {
             case 6 -> join();
             case 7, 8 -> world.nextOrchestrator(world.random.nextBoolean());
             case 9, 10, 11, 12, 13, 14, 15 -> submit();
+            case 16, 17 -> split();
             default -> {}
         }
     }
@@ -133,6 +138,25 @@ final class ClusterTrouble {
             case 9 -> world.submit(new ByAdmin(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()), up));
             case 10 -> world.submit(new ByAdmin(new AdminCommand.PauseBalancing(world.random.nextInt(4) == 0), up));
             default -> remove(node, up);
+        }
+    }
+
+    /** Requests a few more partitions, or none, which cancels the earlier request. */
+    private void split() {
+        int wanted = world.topology().partitionsOf("t").size() + world.random.nextInt(4);
+        world.submit(new ByAdmin(new AdminCommand.SplitTable("t", OptionalInt.of(wanted)), Set.of()));
+        Topology now = world.topology();
+        if (world.bug == ClusterBug.SPLIT_WHILE_MOVING) {
+            now.moves().inProgress().stream()
+                    .map(Move::partition)
+                    .filter(id -> id.table().equals("t")
+                            && Halving.buckets(now.partition(id).orElseThrow().slots()) > 1)
+                    .findFirst()
+                    .ifPresent(id -> {
+                        var next = now.toBuilder();
+                        next.split(id);
+                        world.write(now, null, new Decision.Changed(next.build(), List.of()));
+                    });
         }
     }
 

@@ -7,11 +7,13 @@ import io.aitta.raft.Membership;
 final class SimGroup {
     final PartitionId id;
     final Safety safety;
+    final Membership initial;
     /** The newest committed membership. */
     private Membership membership;
 
     SimGroup(PartitionId id, Membership initialVoters) {
         this.id = id;
+        this.initial = initialVoters;
         this.membership = initialVoters;
         this.safety = new Safety((committed, term) -> membership = committed);
     }

@@ -167,6 +167,7 @@ final class SimMember {
                 group.safety.committed(node.id, entry, durable.term());
                 store.apply(entry, durable.log().membershipAt(i), world.operations);
                 group.safety.applied(node.id, store);
+                world.committed(entry, durable.log().membershipAt(i));
                 if (i.value() % CHECKPOINT_EVERY == 0) {
                     var flushed = new Input.StoreFlushed(i, entry.term());
                     later(0, () -> tell(flushed));

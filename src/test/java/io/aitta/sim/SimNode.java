@@ -171,7 +171,23 @@ final class SimNode {
         }
     }
 
+    /** Proposes the splits that the topology has begun, and starts the children of those that are committed. */
+    void continueSplits() {
+        for (PartitionInfo child : topology.partitionsOn(id)) {
+            if (isRunning() && !members.containsKey(child.id())) {
+                child.splittingFrom()
+                        .map(members::get)
+                        .filter(SimMember::isPrimary)
+                        .ifPresent(parent -> parent.tell(new Input.Propose(world.splitEntry(child.id()))));
+                begin(child);
+            }
+        }
+    }
+
     private void begin(PartitionInfo partition) {
+        if (partition.message().hasParent() && world.groupOf(partition.id()) == null) {
+            return;
+        }
         var member = new SimMember(world, this, world.group(partition));
         members.put(partition.id(), member);
         member.start();
@@ -180,7 +196,10 @@ final class SimNode {
                         ? List.of(id)
                         : partition.initialVoters();
         if (initialVoters.contains(id)) {
-            member.tell(new Input.Bootstrap(new Membership(initialVoters, List.of())));
+            member.tell(new Input.Bootstrap(
+                    partition.initialVoters().isEmpty()
+                            ? new Membership(initialVoters, List.of())
+                            : member.group.initial));
         } else {
             member.tell(new Input.Join(partition.term()));
         }

@@ -2,7 +2,7 @@ package io.aitta.sim;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.balancer.DiskCapacity;
+import io.aitta.orchestrator.reconciler.ClusterUsage;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.Reconciler;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
@@ -97,7 +97,7 @@ final class SimOrchestrator {
             view = world.topology();
         }
         last = reconciler.decide(
-                believed(), up(), Set.of(), DiskCapacity.UNLIMITED, reports, world.now(), world.now() / Plan.MS);
+                believed(), up(), Set.of(), ClusterUsage.UNKNOWN, reports, world.now(), world.now() / Plan.MS);
         reports.keySet().retainAll(last.watch());
         last.watch().forEach(this::ask);
         var writes = new ArrayList<>(last.writes());

@@ -4,6 +4,7 @@ import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.node.health.ClusterHealth;
+import io.aitta.orchestrator.reconciler.SplitPolicy;
 import io.aitta.orchestrator.singleton.OrchestratorClient;
 import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
@@ -34,7 +35,8 @@ public record AdminServiceFactory(
         NodeAgents agents,
         Duration slowThreshold,
         PartitionAccess partitions,
-        LimitSettings limits) {
+        LimitSettings limits,
+        SplitPolicy.Settings splits) {
     /**
      * @param orchestrator completed when the node has joined a cluster; requests that need the orchestrator wait for it
      */
@@ -58,7 +60,7 @@ public record AdminServiceFactory(
         var topology = new TopologyService(messages, past, history);
         var topologyWatch = new TopologyWatch(messages);
         var info = new InfoService(view, messages, live, slowThreshold);
-        var checks = new CheckService(view, messages, live, planned);
+        var checks = new CheckService(view, messages, live, splits, planned);
         var comparison = new ReplicaComparison(view, messages, live, partitions);
         return call ->
                 new AdminService(tables, nodes, replicas, topology, topologyWatch, info, checks, comparison, call);

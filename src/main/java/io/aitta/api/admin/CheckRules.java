@@ -11,6 +11,7 @@ import static io.aitta.proto.v1.CheckKind.CHECK_KIND_NODE;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_ORCHESTRATOR;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_PARTITION;
 import static io.aitta.proto.v1.CheckKind.CHECK_KIND_REPLICA;
+import static io.aitta.proto.v1.CheckKind.CHECK_KIND_SPLIT;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_CRITICAL;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_DEGRADED;
 import static io.aitta.proto.v1.CheckVerdict.CHECK_VERDICT_HEALTHY;
@@ -21,7 +22,10 @@ import io.aitta.common.PartitionId;
 import io.aitta.node.health.Fault;
 import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.balancer.UnmovableReplicas;
+import io.aitta.orchestrator.reconciler.SplitPolicy;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
+import io.aitta.orchestrator.topology.PartitionInfo;
+import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.agent.NodeAgents.Disk;
 import io.aitta.partition.agent.NodeAgents.Vitals;
@@ -84,6 +88,7 @@ final class CheckRules {
             LiveStateCollector.Reports reports,
             List<Migration> moves,
             OrchestratorReply.Status planned,
+            SplitPolicy.Settings splits,
             long nowMillis) {
         /** A node whose disk hangs may not respond, but its heartbeats arrive. */
         boolean isReached(NodeId node) {
@@ -112,6 +117,7 @@ final class CheckRules {
         clocks();
         orchestrator();
         cluster.partitions().forEach(this::partition);
+        cluster.topology().tables().forEach(this::splits);
     }
 
     /** Reports only the findings that the reachable nodes have about themselves. */
@@ -320,6 +326,31 @@ final class CheckRules {
                     "has " + voters + " of " + partition.getReplicasWanted() + " voters");
         }
         partition.getReplicasList().forEach(replica -> replica(partition, replica));
+    }
+
+    /** These findings leave the verdict alone, because no data is at risk. */
+    private void splits(TableInfo table) {
+        if (table.awaitsSplits()) {
+            add(
+                            CHECK_VERDICT_HEALTHY,
+                            CHECK_KIND_SPLIT,
+                            "table " + table.name() + " is being split: " + table.partitions() + " of "
+                                    + table.partitionsWanted() + " partitions")
+                    .setTable(table.name());
+        }
+        for (PartitionInfo partition : cluster.topology().partitionsOf(table.name())) {
+            partition
+                    .splittingFrom()
+                    .map(parent -> "is being split from partition " + parent.partition())
+                    .or(() -> cluster.reports()
+                            .usage()
+                            .of(partition)
+                            .flatMap(usage -> SplitPolicy.advice(cluster.splits(), table, usage)))
+                    .ifPresent(
+                            what -> add(CHECK_VERDICT_HEALTHY, CHECK_KIND_SPLIT, name(partition.message()) + " " + what)
+                                    .setTable(table.name())
+                                    .setPartition(partition.id().partition()));
+        }
     }
 
     private void replica(Partition partition, Replica replica) {

@@ -4,6 +4,7 @@ import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.node.health.Fault;
+import io.aitta.orchestrator.reconciler.SplitPolicy;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.NodeInfo;
@@ -37,6 +38,7 @@ record CheckService(
         TopologyView view,
         TopologySource messages,
         LiveStateCollector live,
+        SplitPolicy.Settings splits,
         Supplier<CompletionStage<OrchestratorReply.Status>> planned) {
     private static final int MAX_FINDINGS = 1_000;
     private static final long RECHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(700);
@@ -83,6 +85,7 @@ record CheckService(
                         reports.join(),
                         moves.join(),
                         waiting.join(),
+                        splits,
                         System.currentTimeMillis()));
     }
 

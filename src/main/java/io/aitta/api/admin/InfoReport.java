@@ -8,6 +8,7 @@ import io.aitta.partition.agent.NodeAgents.NodeReport;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.PartitionLoad;
 import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
@@ -52,6 +53,13 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
         var own = partitions.stream()
                 .filter(partition -> partition.getTable().equals(name))
                 .toList();
+        own.stream()
+                .map(Partition::getLoad)
+                .filter(PartitionLoad::hasHotSlot)
+                .forEach(load -> status.addHotSlots(load.getHotSlot()));
+        status.setCrossSlotRequests(statistics.values().stream()
+                .mapToLong(ofNode -> ofNode.crossSlotRequests().getOrDefault(name, 0L))
+                .sum());
         status.setWithoutPrimary((int) own.stream()
                 .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
                 .count());

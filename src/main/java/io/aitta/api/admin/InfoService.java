@@ -2,9 +2,12 @@ package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.TextSanitizer;
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.node.metrics.SlowRequest;
+import io.aitta.orchestrator.reconciler.PartitionUsage;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -13,12 +16,14 @@ import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
+import io.aitta.proto.v1.HotKey;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.WriteStages;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -92,7 +97,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
         var nodes = ids(nodes(request.getNode()));
         var asked = live.ask(nodes, call.deadlineNanos(), (node, limit) -> live.agents()
                 .slow(node, request.getTable(), most, limit));
-        return asked.thenApply(responses -> {
+        return asked.thenCombine(live.usage(nodes, call.deadlineNanos()), (responses, usage) -> {
             var all = new ArrayList<io.aitta.proto.v1.SlowRequest>();
             responses.forEach((node, requests) -> requests.forEach(slow -> all.add(encoded(node, slow))));
             var response = GetSlowLogResponse.newBuilder().setThresholdMillis(millis(slowThreshold.toNanos()));
@@ -101,6 +106,11 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                             .reversed())
                     .limit(most)
                     .forEach(response::addRequests);
+            new TreeMap<>(usage.partitions()).forEach((id, partition) -> partition
+                    .hot()
+                    .filter(hot ->
+                            request.getTable().isEmpty() || request.getTable().equals(id.table()))
+                    .ifPresent(hot -> response.addHotKeys(encoded(id, hot))));
             nodes.stream()
                     .filter(node -> !responses.containsKey(node))
                     .forEach(node -> response.addSilentNodes(node.value()));
@@ -130,6 +140,15 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .setApplyMillis(millis(slow.stages().applyNanos())));
         }
         return message.build();
+    }
+
+    private static HotKey.Builder encoded(PartitionId id, PartitionUsage.HotSlot hot) {
+        return HotKey.newBuilder()
+                .setTable(id.table())
+                .setPartition(id.partition())
+                .setSlot(hot.slot())
+                .setKey(TextSanitizer.escaped(hot.key()))
+                .setPercent(hot.percent());
     }
 
     private static double millis(long nanos) {

@@ -45,6 +45,11 @@ final class LivePartition {
             PartitionInfo info, Partition plain, LiveStateCollector.Reports reports, boolean isInMinority) {
         var primary = primary(info, reports);
         var message = plain.toBuilder().setState(state(info, primary, reports));
+        reports.usage().of(info).ifPresent(usage -> {
+            var load = message.getLoadBuilder().setStoreBytes(usage.bytes()).setBusyPercent((int)
+                    Math.round(100 * usage.busy()));
+            usage.hot().ifPresent(hot -> load.setHotSlot(hot.slot()));
+        });
         if (isInMinority
                 && message.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY
                 && isMostlyUnseen(info, reports)) {

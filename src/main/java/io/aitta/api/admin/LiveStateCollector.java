@@ -4,6 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.node.health.ClusterHealth;
 import io.aitta.orchestrator.balancer.DiskCapacity;
+import io.aitta.orchestrator.reconciler.ClusterUsage;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PartitionInfo;
@@ -41,9 +42,15 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
         private final Map<NodeId, Map<PartitionId, ReplicaReport>> replicas = new HashMap<>();
         private final Map<PartitionId, PartitionReport> primaries = new HashMap<>();
         private final Set<NodeId> up;
+        private final ClusterUsage usage;
         private final Predicate<NodeId> isConnected;
 
-        private Reports(Map<NodeId, NodeReport> nodes, Collection<List<PartitionReport>> groups, ClusterHealth health) {
+        private Reports(
+                Map<NodeId, NodeReport> nodes,
+                Collection<List<PartitionReport>> groups,
+                ClusterUsage usage,
+                ClusterHealth health) {
+            this.usage = usage;
             this.nodes = Map.copyOf(nodes);
             this.up = Set.copyOf(health.up());
             this.isConnected = health::isConnected;
@@ -58,6 +65,10 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
                             report.partition(),
                             report,
                             (first, other) -> first.term().isNewerThan(other.term()) ? first : other));
+        }
+
+        ClusterUsage usage() {
+            return usage;
         }
 
         /** The report of a node; empty if it did not respond. */
@@ -104,14 +115,18 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
         var reported = this.<List<PartitionReport>>ask(
                 wanted.keySet(), deadlineNanos, (node, limit) -> agents.reports(node, wanted.get(node), limit)
                         .thenApply(Optional::of));
-        return described.thenCombine(reported, (nodes, groups) -> new Reports(nodes, groups.values(), health));
+        return usage(wanted.keySet(), deadlineNanos)
+                .thenCompose(usage -> described.thenCombine(
+                        reported, (nodes, groups) -> new Reports(nodes, groups.values(), usage, health)));
     }
 
     /** Asks these nodes for the state of all their replicas, except those that are down. */
     CompletionStage<Reports> ofAll(Collection<NodeId> nodes, long deadlineNanos) {
         var present = nodes.stream().filter(node -> !isDown(node)).toList();
         return ask(present, deadlineNanos, (node, limit) -> agents.describe(node, List.of(), limit))
-                .thenApply(described -> new Reports(described, List.of(), health));
+                .thenCombine(
+                        usage(present, deadlineNanos),
+                        (described, usage) -> new Reports(described, List.of(), usage, health));
     }
 
     boolean isDown(NodeId node) {
@@ -135,7 +150,11 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
 
     /** Nodes that do not respond in time are not listed in the result. */
     CompletionStage<DiskCapacity> diskCapacity(long deadlineNanos) {
-        return agents.diskCapacity(health.up(), limit(deadlineNanos));
+        return usage(health.up(), deadlineNanos).thenApply(ClusterUsage::disks);
+    }
+
+    CompletionStage<ClusterUsage> usage(Collection<NodeId> nodes, long deadlineNanos) {
+        return agents.usage(nodes, limit(deadlineNanos));
     }
 
     private static Duration limit(long deadlineNanos) {

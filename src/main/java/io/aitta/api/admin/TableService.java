@@ -8,8 +8,8 @@ import io.aitta.common.SlotRange;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.orchestrator.singleton.TopologyView;
 import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.topology.Halving;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Splits;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.orchestrator.topology.rules.TopologyState;
@@ -117,7 +117,7 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
 
     private static SplitTableResponse plan(long epoch, List<PartitionInfo> partitions, SplitTableRequest request) {
         var response = SplitTableResponse.newBuilder().setEpoch(epoch);
-        for (SlotRange slots : Splits.plan(partitions, request.getPartitions())) {
+        for (SlotRange slots : Halving.plan(partitions, request.getPartitions())) {
             partitions.stream()
                     .filter(source -> source.slots().contains(slots))
                     .forEach(source -> response.addPartitionsBuilder()

@@ -133,7 +133,7 @@ final class BenchCommand extends CliCommand {
     @Mixin
     private WriteMixin writes;
 
-    @Option(names = "--partitions", paramLabel = "N", description = "For a new table (default: the cluster's).")
+    @Option(names = "--partitions", paramLabel = "N", description = "For a new table (default: 1).")
     private Integer partitions;
 
     @Option(names = "--replicas", paramLabel = "R", description = "For a new table (default: the cluster's).")

@@ -87,7 +87,7 @@ final class RebalanceCommand extends AdminCliCommand {
     @Command(
             name = "pause",
             description = {
-                "Stops automatic balancing until it is resumed.",
+                "Stops automatic balancing and splitting until they are resumed.",
                 "Running moves are completed. Repairs, drains and moves by hand still work."
             },
             footer = "  aitta rebalance pause")

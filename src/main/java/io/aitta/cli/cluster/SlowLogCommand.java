@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -20,7 +21,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "slow-log",
         description = {
-            "Prints the last slow requests, the newest first.",
+            "Prints the last slow requests, the newest first, and hot keys.",
             "The settings aitta.slow-log of a node say which requests count as slow, and how many it "
                     + "keeps. For writes to one partition, the columns show the time at the primary: QUEUE "
                     + "(waiting for the binlog), JOURNAL (write and fsync), REPLICATION (until a majority has "
@@ -49,11 +50,18 @@ final class SlowLogCommand extends AdminCliCommand {
                 .setLimit(limit);
         var slow = admin().getSlowLog(request.build());
         String none = String.format(Locale.ROOT, "no request took %.0f ms or more\n", slow.getThresholdMillis());
-        print(slow, unused -> slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList()));
+        print(slow, unused -> (slow.getRequestsCount() == 0 ? none : table(slow.getRequestsList())) + hotKeys(slow));
         if (!isJson() && slow.getSilentNodesCount() > 0) {
             warn("no response from " + String.join(", ", slow.getSilentNodesList()));
         }
         return ExitStatus.DONE;
+    }
+
+    private static String hotKeys(GetSlowLogResponse slow) {
+        return slow.getHotKeysList().stream()
+                .map(hot -> "hot key '" + hot.getKey() + "': its slot " + hot.getSlot() + " gets " + hot.getPercent()
+                        + " % of the writes to " + hot.getTable() + "/" + hot.getPartition() + "\n")
+                .collect(Collectors.joining());
     }
 
     private static String table(List<SlowRequest> requests) {

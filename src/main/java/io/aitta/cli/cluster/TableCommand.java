@@ -18,12 +18,15 @@ import io.aitta.proto.v1.CreateTableResponse;
 import io.aitta.proto.v1.DescribeTableResponse;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.DropTableResponse;
+import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.ListTablesRequest;
 import io.aitta.proto.v1.ListTablesResponse;
+import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.proto.v1.TableStatus;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -120,12 +123,12 @@ final class TableCommand extends CommandGroup {
             name = "alter",
             description = {
                 "Changes the options of a table.",
-                "Options that are not given stay as they are. Existing keys keep their time to live. The "
-                        + "number of partitions cannot be changed. 'aitta table set-replicas' changes the number of "
-                        + "replicas."
+                "Options that are not given stay as they are. Existing keys keep their time to live. "
+                        + "'aitta table split' adds partitions, and 'aitta table set-replicas' changes the replicas."
             },
             footer = {
                 "  aitta table alter events --default-ttl 7d",
+                "  aitta table alter default --sharded",
                 "  aitta table alter events --default-ttl never --default-consistency session"
             })
     @JsonResponse(AlterTableResponse.class)
@@ -133,15 +136,47 @@ final class TableCommand extends CommandGroup {
         @Mixin
         private TableOptionsMixin options;
 
+        @Option(
+                names = "--sharded",
+                description = "Let a single-partition table split from now on. The keys of an atomic request must then "
+                        + "have one slot. This cannot be undone.")
+        private boolean sharded;
+
+        @Option(names = "--yes", description = "With --sharded: do not ask, even if recent requests would now fail.")
+        private boolean yes;
+
         @Override
         int execute() {
-            if (!options.isGiven()) {
+            if (!options.isGiven() && !sharded) {
                 throw CommandException.badInput(
-                        "nothing to change; give --default-ttl, --default-consistency or --max-value-size");
+                        "nothing to change; give --sharded, --default-ttl, --default-consistency or --max-value-size");
             }
-            var request = AlterTableRequest.newBuilder().setName(table).setOptions(options.options());
+            if (sharded && !describeTable(table).getTable().getSharded()) {
+                confirmSharding();
+            }
+            var request = AlterTableRequest.newBuilder()
+                    .setName(table)
+                    .setSharded(sharded)
+                    .setOptions(options.options());
             var response = admin().alterTable(request.build());
             return printResult("table " + table + " altered, epoch " + response.getEpoch(), response);
+        }
+
+        private void confirmSharding() {
+            var info =
+                    admin().getInfo(GetInfoRequest.newBuilder().setTable(table).build());
+            long requests = info.getTablesList().stream()
+                    .mapToLong(TableStatus::getCrossSlotRequests)
+                    .sum();
+            List<String> silent = info.getNodesList().stream()
+                    .filter(node -> !node.getResponded())
+                    .map(NodeStatus::getNode)
+                    .toList();
+            warn("table " + table + " served " + requests + " cross-slot atomic requests in the last hour"
+                    + (silent.isEmpty() ? "" : "; no response from " + String.join(", ", silent)));
+            if (!yes && (requests > 0 || !silent.isEmpty())) {
+                confirm("A sharded table rejects such requests, and cannot be converted back.", table, "--yes");
+            }
         }
     }
 
@@ -149,7 +184,8 @@ final class TableCommand extends CommandGroup {
             name = "list",
             description = {
                 "Lists all tables.",
-                "CREATED is the epoch that created the table, LEARNERS the number of asynchronous replicas "
+                "KIND is sharded or single-partition. TTL and READS are the defaults of requests. "
+                        + "CREATED is the epoch that created the table, LEARNERS the number of asynchronous replicas "
                         + "in each zone, and SHORT the number of partitions with too few replicas."
             },
             footerHeading = "In the options, 0 means that keys never expire, or that the cluster's size limit applies.",

@@ -10,6 +10,7 @@ import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
 import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.PartitionLoad;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
@@ -20,6 +21,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** Formats nodes, tables and partitions as text tables, either as recorded in the topology or with their live state. */
@@ -78,16 +80,22 @@ final class TopologyReport {
 
     static String tables(List<Table> tables) {
         return new TextTable<Table>()
-                .column("TABLE", Table::getName)
-                .column("PARTITIONS", Table::getPartitions)
-                .column("REPLICAS", Table::getReplicas)
-                .column("DEFAULT TTL", table -> timeToLive(table.getOptions()))
-                .column("DEFAULT READS", table -> table.getOptions().getDefaultReadConsistency())
-                .column("MAX VALUE", table -> maxValue(table.getOptions()))
-                .column("CREATED", Table::getCreatedEpoch)
-                .column("LEARNERS", TopologyReport::learners)
-                .column("SHORT", Table::getUnderReplicated)
-                .of(tables);
+                        .column("TABLE", Table::getName)
+                        .column("KIND", table -> table.getSharded() ? "sharded" : "single")
+                        .column("PARTITIONS", Table::getPartitions)
+                        .column("REPLICAS", Table::getReplicas)
+                        .column("TTL", table -> timeToLive(table.getOptions()))
+                        .column("READS", table -> table.getOptions().getDefaultReadConsistency())
+                        .column("MAX VALUE", table -> maxValue(table.getOptions()))
+                        .column("CREATED", Table::getCreatedEpoch)
+                        .column("LEARNERS", TopologyReport::learners)
+                        .column("SHORT", Table::getUnderReplicated)
+                        .of(tables)
+                + tables.stream()
+                        .filter(table -> table.getPartitionsWanted() > 0)
+                        .map(table -> table.getName() + " is being split into " + table.getPartitionsWanted()
+                                + " partitions\n")
+                        .collect(Collectors.joining());
     }
 
     private static String timeToLive(TableOptions options) {
@@ -111,6 +119,7 @@ final class TopologyReport {
         return new TextTable<Partition>()
                 .column("TABLE", Partition::getTable)
                 .column("PARTITION", Partition::getPartition)
+                .column("SLOTS", TopologyReport::slots)
                 .column("TERM", Partition::getTerm)
                 .column("PRIMARY", partition -> holders(partition, Role.ROLE_PRIMARY))
                 .column("SECONDARIES", partition -> holders(partition, Role.ROLE_SECONDARY))
@@ -129,6 +138,12 @@ final class TopologyReport {
                 + (topology.getBalancingPaused() ? ", balancing paused" : "") + "\n\n"
                 + nodes(topology.getNodesList()) + "\n" + tables(topology.getTablesList()) + "\n"
                 + partitions(topology.getPartitionsList());
+    }
+
+    private static String slots(Partition partition) {
+        boolean isSplitting = partition.hasParent() && partition.getTerm() == 0;
+        return partition.getFirstSlot() + "-" + partition.getLastSlot()
+                + (isSplitting ? " splitting from " + partition.getParent() : "");
     }
 
     static String holders(Partition partition, Role role) {
@@ -151,6 +166,9 @@ final class TopologyReport {
         return new TextTable<Partition>()
                 .column("TABLE", Partition::getTable)
                 .column("PARTITION", Partition::getPartition)
+                .column("SLOTS", TopologyReport::slots)
+                .column("SIZE", load(load -> ByteSizes.approximate(load.getStoreBytes())))
+                .column("BUSY", load(load -> load.getBusyPercent() + " %"))
                 .column("STATE", Partition::getState)
                 .column("TERM", Partition::getTerm)
                 .column("PRIMARY", partition -> holders(partition, Role.ROLE_PRIMARY))
@@ -158,6 +176,10 @@ final class TopologyReport {
                 .column("OTHERS", TopologyReport::others)
                 .column("MOVE", TopologyReport::move)
                 .of(partitions);
+    }
+
+    private static Function<Partition, Object> load(Function<PartitionLoad, String> cell) {
+        return partition -> partition.hasLoad() ? cell.apply(partition.getLoad()) : "";
     }
 
     /** Returns the last index of the primary's log. */

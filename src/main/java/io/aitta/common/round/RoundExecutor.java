@@ -86,7 +86,12 @@ public final class RoundExecutor extends ThreadPoolExecutor {
 
         public Configurator(Config config, DispatcherPrerequisites prerequisites) {
             super(config, prerequisites);
-            threads = ThreadPoolConfig.scaledPoolSize(
+            threads = threads(config);
+        }
+
+        /** @param config of the dispatcher */
+        public static int threads(Config config) {
+            return ThreadPoolConfig.scaledPoolSize(
                     config.getInt("threads.min"), config.getDouble("threads.factor"), config.getInt("threads.max"));
         }
 

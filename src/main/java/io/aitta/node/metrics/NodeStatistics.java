@@ -10,6 +10,7 @@ import java.util.Map;
  * @param traffic requests through the node's ports for clients
  * @param storeBytes approximate size of the node's replicas, by table
  * @param diskBytes size of the file system that holds the node's data
+ * @param crossSlotRequests recent atomic requests for several slots, by table
  */
 public record NodeStatistics(
         long windowNanos,
@@ -17,7 +18,8 @@ public record NodeStatistics(
         Map<String, Long> storeBytes,
         long diskBytes,
         long diskFreeBytes,
-        int requestsInFlight) {
+        int requestsInFlight,
+        Map<String, Long> crossSlotRequests) {
 
     /**
      * Requests to one table.
@@ -29,5 +31,9 @@ public record NodeStatistics(
 
     /** The part of the statistics that is read from the node's state, not counted. */
     public record ResourceUsage(
-            Map<String, Long> storeBytes, long diskBytes, long diskFreeBytes, int requestsInFlight) {}
+            Map<String, Long> storeBytes,
+            long diskBytes,
+            long diskFreeBytes,
+            int requestsInFlight,
+            Map<String, Long> crossSlotRequests) {}
 }

@@ -3,6 +3,7 @@ package io.aitta.node.metrics;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 
 /**
  * Samples of running totals over the last ten seconds. The difference between the first and the last sample is what
@@ -46,5 +47,12 @@ public final class SlidingWindow<T> {
     /** The time between the first and the last sample, in nanoseconds. */
     public long nanos() {
         return samples.getLast().atNanos() - samples.getFirst().atNanos();
+    }
+
+    /** The rate at which a total has grown; 0 if it is not known yet. */
+    public double perSecond(ToLongFunction<T> total) {
+        return isKnown()
+                ? Math.max(0, total.applyAsLong(last()) - total.applyAsLong(first())) * 1e9 / Math.max(1, nanos())
+                : 0;
     }
 }

@@ -21,7 +21,13 @@ public final class TrafficWindow {
 
     public NodeStatistics statistics(ResourceUsage now) {
         return new NodeStatistics(
-                nanos(), traffic(), now.storeBytes(), now.diskBytes(), now.diskFreeBytes(), now.requestsInFlight());
+                nanos(),
+                traffic(),
+                now.storeBytes(),
+                now.diskBytes(),
+                now.diskFreeBytes(),
+                now.requestsInFlight(),
+                now.crossSlotRequests());
     }
 
     /** @param totals cumulative totals by table */

@@ -221,10 +221,9 @@ final class MoveBacklog {
                 || planned.from()
                         .filter(from -> times.isUp(from) && partition.voters().contains(from))
                         .isEmpty();
-        return isTargetThere
-                && isSpare
-                && !partition.recovering()
-                && !topology.splitting().containsKey(partition.id())
-                && times.isMajorityUp(partition);
+        boolean awaitsSplit = topology.splitting().containsKey(partition.id())
+                || planned.cause() == MOVE_CAUSE_BALANCE
+                        && topology.table(partition.id().table()).orElseThrow().awaitsSplits();
+        return isTargetThere && isSpare && !partition.recovering() && !awaitsSplit && times.isMajorityUp(partition);
     }
 }

@@ -2,7 +2,6 @@ package io.aitta.orchestrator.reconciler;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.balancer.DiskCapacity;
 import io.aitta.orchestrator.balancer.Planner;
 import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.topology.AdminCommand;
@@ -17,7 +16,6 @@ import io.aitta.orchestrator.topology.TopologyCommand.BeginMoves;
 import io.aitta.orchestrator.topology.TopologyCommand.BeginSplits;
 import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
 import io.aitta.orchestrator.topology.TopologyCommand.PlannedSplit;
-import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -52,7 +50,7 @@ public final class Reconciler {
      * @param targetTimeoutNanos time after which a move to a missing node is cancelled
      * @param slowDownAfterNanos time after which writes are throttled if a learner with a complete snapshot has not
      *     caught up
-     * @param balanceAutomatically whether new nodes and changed weights start a rebalance
+     * @param balanceAutomatically whether new nodes, changed weights and splits start a rebalance
      */
     public record Settings(
             int maxMoves,
@@ -62,7 +60,8 @@ public final class Reconciler {
             long returnAfterNanos,
             long targetTimeoutNanos,
             long slowDownAfterNanos,
-            boolean balanceAutomatically) {}
+            boolean balanceAutomatically,
+            SplitPolicy.Settings splits) {}
 
     /**
      * @param writes commands for the topology in this order; one epoch may have several
@@ -90,6 +89,7 @@ public final class Reconciler {
     private final PendingCommands commands = new PendingCommands();
     private final MoveBacklog backlog;
     private final MoveDriver driver;
+    private final SplitPolicy policy;
     private final PrimaryTransfers transfers;
     private final MembershipAudit audit = new MembershipAudit();
     private Optional<Topology> last = Optional.empty();
@@ -107,6 +107,7 @@ public final class Reconciler {
         this.settings = settings;
         this.backlog = new MoveBacklog(planner, settings);
         this.driver = new MoveDriver(settings);
+        this.policy = new SplitPolicy(settings.splits());
         this.transfers = new PrimaryTransfers(settings);
     }
 
@@ -116,7 +117,7 @@ public final class Reconciler {
      *
      * @param up nodes that can be reached now, without those whose disks hang
      * @param unhealthy nodes that can be reached, but must not be given primaries
-     * @param capacity measured after the last move has ended
+     * @param usage measured after the last move has ended
      * @param reports the newest report of each watched partition; some partitions may have none
      * @param nowNanos a monotonic clock
      * @param wallMillis Unix time in milliseconds, for display only
@@ -125,12 +126,12 @@ public final class Reconciler {
             Topology topology,
             Set<NodeId> up,
             Set<NodeId> unhealthy,
-            DiskCapacity capacity,
+            ClusterUsage usage,
             Map<PartitionId, PartitionReport> reports,
             long nowNanos,
             long wallMillis) {
         Set<NodeId> back = times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos());
-        var now = new ReconcileContext(topology, times, capacity, reports, commands, nowNanos);
+        var now = new ReconcileContext(topology, times, usage.disks(), reports, commands, nowNanos);
         backlog.refresh(now);
         driver.decide(now);
         transfers.decide(now);
@@ -142,7 +143,7 @@ public final class Reconciler {
         List<PlannedMove> begun = new ArrayList<>(backlog.begin(now));
         begun.addAll(audit.missing());
         writes.addAll(commandFor(begun, moves -> new BeginMoves(topology.epoch(), moves, wallMillis)));
-        List<PlannedSplit> splits = splits(now);
+        List<PlannedSplit> splits = splits(now, usage);
         writes.addAll(
                 commandFor(splits, all -> new BeginSplits(topology.epoch(), all, settings.balanceAutomatically())));
         List<Preference> promoted = new ArrayList<>(audit.promoted());
@@ -162,23 +163,23 @@ public final class Reconciler {
                 watch,
                 backlog.size(),
                 backlog.shortages(),
-                wakeAt(!watch.isEmpty(), nowNanos));
+                wakeAt(topology, !watch.isEmpty(), nowNanos));
     }
 
     /** The splits that may begin now. Those that are stuck without a majority do not count towards the limit. */
-    private List<PlannedSplit> splits(ReconcileContext now) {
+    private List<PlannedSplit> splits(ReconcileContext now, ClusterUsage usage) {
         Topology topology = now.topology();
         long halves = topology.splitting().keySet().stream()
                 .flatMap(id -> topology.partition(id).stream())
                 .filter(times::isMajorityUp)
                 .count();
-        return SplitPolicy.wanted(topology)
+        return policy.wanted(topology, usage, now.nowNanos()).stream()
                 .filter(split -> audit.hasPassed(split.partition()))
                 .filter(split -> topology.partition(split.partition())
                         .filter(times::isMajorityUp)
-                        .filter(parent -> TopologyState.maySplit(topology, parent))
+                        .filter(topology::maySplit)
                         .isPresent())
-                .limit(Math.max(0, 2 - halves / 2))
+                .limit(Math.max(0, settings.splits().maxConcurrent() - halves / 2))
                 .toList();
     }
 
@@ -289,8 +290,11 @@ public final class Reconciler {
         return watch;
     }
 
-    private long wakeAt(boolean isWatching, long now) {
+    private long wakeAt(Topology topology, boolean isWatching, long now) {
         long at = Math.min(times.nextLossAt(settings.repairAfterNanos()), transfers.nextAt());
+        if (policy.isWatching(topology)) {
+            at = Math.min(at, now + settings.splits().intervalNanos());
+        }
         if (isWatching) {
             at = Math.min(at, now + POLL_NANOS);
         }

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.aitta.node.config.ConfigException;
 import io.aitta.node.config.ConfigSection;
 import io.aitta.orchestrator.reconciler.Reconciler;
+import io.aitta.orchestrator.reconciler.SplitPolicy;
 import io.aitta.orchestrator.topology.rules.TopologyState;
 import java.time.Duration;
 import java.util.List;
@@ -59,6 +60,21 @@ public record OrchestratorSettings(
                                 .toNanos(),
                         config.getDuration("aitta.orchestrator.target-timeout").toNanos(),
                         config.getDuration("aitta.orchestrator.slow-down-after").toNanos(),
-                        orchestrator.flag("auto-balance")));
+                        orchestrator.flag("auto-balance"),
+                        splits(config)));
+    }
+
+    public static SplitPolicy.Settings splits(Config config) {
+        var split = ConfigSection.of(config, "aitta.split");
+        return new SplitPolicy.Settings(
+                split.flag("auto"),
+                split.longBytes("max-size", 1 << 20, 1L << 50),
+                split.longBytes("spread-size", 256 << 10, 1L << 50),
+                split.number("max-busy", 0.1, 1),
+                split.duration("busy-for", Duration.ofSeconds(15), Duration.ofDays(1))
+                        .toNanos(),
+                split.duration("interval", Duration.ofSeconds(1), Duration.ofHours(1))
+                        .toNanos(),
+                split.integer("max-concurrent", 1, 256));
     }
 }

@@ -2,7 +2,7 @@ package io.aitta.orchestrator.singleton;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.balancer.DiskCapacity;
+import io.aitta.orchestrator.reconciler.ClusterUsage;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.Reconciler;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
@@ -37,7 +37,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
  * thread, one decision at a time, because planning can take long.
  *
  * <p>Replica commands are sent even while a topology change is being written. When a replica of {@code _meta} moves,
- * that write may be waiting for the command. If nothing is watched and nothing has changed, the loop is idle.
+ * that write may be waiting for the command. If nothing is watched or has changed, it only measures the usage.
  */
 final class ReconcilerLoop {
     /** {@link Reconciler#decide}. Called by one thread at a time. */
@@ -46,7 +46,7 @@ final class ReconcilerLoop {
                 Topology topology,
                 Set<NodeId> up,
                 Set<NodeId> unhealthy,
-                DiskCapacity capacity,
+                ClusterUsage usage,
                 Map<PartitionId, PartitionReport> reports,
                 long nowNanos,
                 long wallMillis);
@@ -61,16 +61,15 @@ final class ReconcilerLoop {
     /** The delay after a failure, and after changes that were rejected. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** How long a disk capacity measurement is cached. */
-    private static final long CAPACITY_MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** How long a measurement is cached. */
+    private static final long USAGE_MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** Short, because a decision waits for the measurement. */
-    private static final Duration CAPACITY_TIMEOUT = Duration.ofMillis(500);
+    private static final Duration USAGE_TIMEOUT = Duration.ofMillis(500);
 
     /**
      * @param movesEnded when this changes, disks are measured again, because a finished move no longer reserves space
      */
-    private record Measurement(
-            CompletionStage<DiskCapacity> capacity, Set<NodeId> nodes, long movesEnded, long atNanos) {}
+    private record Measurement(CompletionStage<ClusterUsage> usage, Set<NodeId> nodes, long movesEnded, long atNanos) {}
 
     private final SharedState shared;
     private final ActorContext<OrchestratorMessage> context;
@@ -215,26 +214,25 @@ final class ReconcilerLoop {
         var known = Map.copyOf(reports);
         long wallMillis = System.currentTimeMillis();
         context.pipeToSelf(
-                capacity(up, now)
+                usage(up, now)
                         .thenApplyAsync(
-                                capacity -> decider.decide(shown, up, unhealthy, capacity, known, now, wallMillis),
-                                executor),
+                                usage -> decider.decide(shown, up, unhealthy, usage, known, now, wallMillis), executor),
                 OrchestratorMessage.Reconciled::new);
     }
 
-    private CompletionStage<DiskCapacity> capacity(Set<NodeId> nodes, long now) {
+    private CompletionStage<ClusterUsage> usage(Set<NodeId> nodes, long now) {
         long movesEnded =
                 topology.moves().begun() - topology.moves().inProgress().size();
         if (measurement == null
                 || !measurement.nodes().equals(nodes)
                 || measurement.movesEnded() != movesEnded
-                || now - measurement.atNanos() > CAPACITY_MAX_AGE_NANOS) {
-            var capacity = shared.agents
-                    .diskCapacity(nodes, CAPACITY_TIMEOUT)
-                    .thenApply(reported -> reported.withNoSpaceIfUnknown(nodes));
-            measurement = new Measurement(capacity, nodes, movesEnded, now);
+                || now - measurement.atNanos() > USAGE_MAX_AGE_NANOS) {
+            var usage = shared.agents
+                    .usage(nodes, USAGE_TIMEOUT)
+                    .thenApply(reported -> reported.withDisks(reported.disks().withNoSpaceIfUnknown(nodes)));
+            measurement = new Measurement(usage, nodes, movesEnded, now);
         }
-        return measurement.capacity();
+        return measurement.usage();
     }
 
     void onReconciled(OrchestratorMessage.Reconciled reconciled) {

@@ -124,4 +124,9 @@ public final class NodeInfo extends RecordView<NodeRecord> {
         change.accept(next);
         return new NodeInfo(next.build());
     }
+
+    /** Whether the node's weight and overrides allow replicas to be placed on it. */
+    public boolean takesReplicas() {
+        return weight() > 0 && !draining() && !lost();
+    }
 }

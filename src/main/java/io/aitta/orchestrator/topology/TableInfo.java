@@ -64,9 +64,14 @@ public final class TableInfo extends RecordView<TableRecord> {
         return message().getSharded();
     }
 
-    /** The number of partitions after the splits that an administrator has requested. */
+    /** The number of partitions after the splits that an administrator or the policy has requested. */
     public int partitionsWanted() {
         return Math.max(partitions(), message().getPartitionsWanted());
+    }
+
+    /** Whether requested splits have not begun. Balancing waits for them: its moves would delay them, and be wasted. */
+    public boolean awaitsSplits() {
+        return partitionsWanted() > partitions();
     }
 
     /** The wanted number of voters and learners of all wanted partitions. */

@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.raft.Term;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -171,6 +172,17 @@ public final class Topology {
     /** Both halves of the splits in progress, each mapped to the other. They neither move nor split. */
     public Map<PartitionId, PartitionId> splitting() {
         return Collections.unmodifiableMap(splitting);
+    }
+
+    public boolean maySplit(PartitionInfo partition) {
+        TableInfo table = table(partition.id().table()).orElseThrow();
+        return table.isSharded()
+                && Halving.buckets(partition.slots()) > 1
+                && partition.term().isNewerThan(Term.ZERO)
+                && !partition.recovering()
+                && !splitting().containsKey(partition.id())
+                && !moves().byPartition().containsKey(partition.id())
+                && ClusterLimits.allow(tables(), table.afterSplit());
     }
 
     /** The partition whose primary gets this one's requests: its parent during a split, and otherwise itself. */

@@ -96,8 +96,8 @@ public final class TopologyBuilder {
     public PartitionInfo split(PartitionId id) {
         List<PartitionInfo> ofTable = partitions.get(id.table());
         PartitionInfo parent = ofTable.get(id.partition());
-        PartitionInfo child = parent.child(ofTable.size(), Splits.upperHalf(parent.slots()));
-        ofTable.set(id.partition(), parent.withSlots(Splits.lowerHalf(parent.slots())));
+        PartitionInfo child = parent.child(ofTable.size(), Halving.upperHalf(parent.slots()));
+        ofTable.set(id.partition(), parent.withSlots(Halving.lowerHalf(parent.slots())));
         ofTable.add(child);
         put(tables.get(id.table()).afterSplit());
         return child;

@@ -62,8 +62,11 @@ public sealed interface TopologyCommand {
      */
     record BeginSplits(Epoch expected, List<PlannedSplit> splits, boolean balance) implements TopologyCommand {}
 
-    /** @param reason for the history, such as "on request" */
-    record PlannedSplit(PartitionId partition, String reason) {}
+    /**
+     * @param goal the number of partitions that the table should reach; 0 if this split is not one of a series
+     * @param reason for the history, such as "for its load"
+     */
+    record PlannedSplit(PartitionId partition, int goal, String reason) {}
 
     /** Cancels a move whose node is unreachable for too long, even if the new replica is already a voter. */
     record AbortMove(long id) implements TopologyCommand {}

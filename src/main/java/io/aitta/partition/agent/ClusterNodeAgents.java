@@ -109,8 +109,8 @@ public final class ClusterNodeAgents implements NodeAgents {
     }
 
     @Override
-    public CompletionStage<Optional<DiskUsage>> diskUsage(NodeId node, Duration limit) {
-        return ask(node, limit, NodeAgent.GetDiskUsage::new);
+    public CompletionStage<Optional<Usage>> usage(NodeId node, Duration limit) {
+        return ask(node, limit, NodeAgent.GetUsage::new);
     }
 
     @Override

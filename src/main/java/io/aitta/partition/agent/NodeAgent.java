@@ -2,6 +2,7 @@ package io.aitta.partition.agent;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.round.RoundExecutor;
 import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.Metrics;
 import io.aitta.node.metrics.NodeStatistics;
@@ -30,10 +31,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -63,11 +62,6 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * ten members with the longest names, takes about 2,500 bytes. A message can have 2 MiB.
      */
     static final int MAX_PER_MESSAGE = 500;
-
-    /** The sizes of this many replicas fit into a message. The largest ones are reported. */
-    private static final int MAX_REPLICA_SIZES = 10_000;
-
-    private static final long NEGLIGIBLE_BYTES = 64 << 10;
 
     private static final Duration SAMPLE = Duration.ofSeconds(1);
 
@@ -99,7 +93,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
 
     record VitalSigns(long epoch, long wallMillis, List<NodeAgents.Disk> disks) implements CborMessage {}
 
-    record GetDiskUsage(ActorRef<NodeAgents.DiskUsage> replyTo) implements Command, CborMessage {}
+    record GetUsage(ActorRef<NodeAgents.Usage> replyTo) implements Command, CborMessage {}
 
     record GetStatistics(ActorRef<Statistics> replyTo) implements Command, CborMessage {}
 
@@ -151,6 +145,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private final LocalReplicas replicas;
     private final ActorRef<ReplicaDigester.Command> digester;
     private final LoadMeter load = new LoadMeter();
+    private final UsageMeter usage;
     private final TrafficWindow traffic = new TrafficWindow();
 
     public static Behavior<Command> create(Parts node) {
@@ -162,6 +157,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         this.node = node;
         this.self = node.self();
         this.replicas = node.replicas();
+        var dispatcher = context.getSystem().settings().config().getConfig(ReplicaContext.DISPATCHER);
+        this.usage = new UsageMeter(node, RoundExecutor.Configurator.threads(dispatcher));
         this.digester = context.spawn(
                 ReplicaDigester.create(replicas, node.snapshotLimits()),
                 "digester",
@@ -177,7 +174,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
                 .onMessage(PerformCommands.class, this::onPerform)
                 .onMessage(Describe.class, this::onDescribe)
                 .onMessage(GetVitals.class, this::onVitals)
-                .onMessage(GetDiskUsage.class, this::onDiskUsage)
+                .onMessage(GetUsage.class, this::onUsage)
                 .onMessage(GetStatistics.class, this::onStatistics)
                 .onMessage(GetSlowRequests.class, this::onSlow)
                 .onMessage(GetDigest.class, this::onDigest)
@@ -188,6 +185,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     private Behavior<Command> onSample() {
         long now = System.nanoTime();
         load.sample(now, replicas.writesOrdered(), replicas.readsServed());
+        usage.sample(now);
         traffic.sample(now, node.metrics().requests());
         return this;
     }
@@ -303,23 +301,8 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return this;
     }
 
-    private Behavior<Command> onDiskUsage(GetDiskUsage request) {
-        Map<PartitionId, Long> sizes = Map.of();
-        try {
-            sizes = node.store().replicaBytes();
-        } catch (StoreException failure) {
-            getContext().getLog().warn("The sizes of the replicas are not known: {}", failure.getMessage());
-        }
-        var largest = sizes.entrySet().stream()
-                // _meta is small, and its repair must not wait for a node to drop below the watermark.
-                .filter(size ->
-                        size.getValue() > NEGLIGIBLE_BYTES && !size.getKey().equals(PartitionId.META))
-                .map(size -> new NodeAgents.ReplicaSize(size.getKey(), size.getValue()))
-                .sorted(Comparator.comparingLong(NodeAgents.ReplicaSize::bytes).reversed())
-                .limit(MAX_REPLICA_SIZES)
-                .toList();
-        long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
-        request.replyTo().tell(new NodeAgents.DiskUsage(node.bytesAboveReserve().getAsLong(), stored, largest));
+    private Behavior<Command> onUsage(GetUsage request) {
+        request.replyTo().tell(usage.usage());
         return this;
     }
 

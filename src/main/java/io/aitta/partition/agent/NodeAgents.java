@@ -8,7 +8,9 @@ import io.aitta.node.config.CborMessage;
 import io.aitta.node.metrics.NodeStatistics;
 import io.aitta.node.metrics.SlowRequest;
 import io.aitta.orchestrator.balancer.DiskCapacity;
+import io.aitta.orchestrator.reconciler.ClusterUsage;
 import io.aitta.orchestrator.reconciler.PartitionReport;
+import io.aitta.orchestrator.reconciler.PartitionUsage;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.partition.replica.Declined;
 import io.aitta.storage.rocksdb.ContentDigest;
@@ -16,6 +18,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -51,25 +54,32 @@ public interface NodeAgents {
     /** The node's report on itself, without its replicas. */
     CompletionStage<Optional<Vitals>> vitals(NodeId node, Duration limit);
 
-    CompletionStage<Optional<DiskUsage>> diskUsage(NodeId node, Duration limit);
+    CompletionStage<Optional<Usage>> usage(NodeId node, Duration limit);
 
     /**
-     * Asks all these nodes for their {@link #diskUsage} at once. Those that do not respond are not listed in the
+     * Asks all these nodes for their usage at once. Those that do not respond are not listed in the
      * result.
      */
-    default CompletionStage<DiskCapacity> diskCapacity(Collection<NodeId> nodes, Duration limit) {
+    default CompletionStage<ClusterUsage> usage(Collection<NodeId> nodes, Duration limit) {
         var available = new ConcurrentHashMap<NodeId, Long>();
         var sizes = new ConcurrentHashMap<PartitionId, Long>();
+        var partitions = new ConcurrentHashMap<PartitionId, PartitionUsage>();
+        Set<NodeId> withIdleCore = ConcurrentHashMap.newKeySet();
         var responses = nodes.stream()
-                .map(node -> diskUsage(node, limit)
+                .map(node -> usage(node, limit)
                         .thenAccept(response -> response.ifPresent(usage -> {
                             available.put(node, DiskCapacity.available(usage.bytesAboveReserve(), usage.storedBytes()));
                             usage.replicas()
                                     .forEach(replica -> sizes.merge(replica.partition(), replica.bytes(), Math::max));
+                            usage.primaries().forEach(primary -> partitions.put(primary.partition(), primary));
+                            if (usage.idleCore()) {
+                                withIdleCore.add(node);
+                            }
                         }))
                         .toCompletableFuture())
                 .toArray(CompletableFuture[]::new);
-        return CompletableFuture.allOf(responses).thenApply(all -> new DiskCapacity(available, sizes));
+        return CompletableFuture.allOf(responses)
+                .thenApply(all -> new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore));
     }
 
     /** The load and the capacity of the node. */
@@ -117,8 +127,15 @@ public interface NodeAgents {
      * @param bytesAboveReserve see {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}
      * @param storedBytes the size of all replicas
      * @param replicas without those of negligible size
+     * @param idleCore whether the node could run another busy partition
      */
-    record DiskUsage(long bytesAboveReserve, long storedBytes, List<ReplicaSize> replicas) implements CborMessage {}
+    record Usage(
+            long bytesAboveReserve,
+            long storedBytes,
+            List<ReplicaSize> replicas,
+            List<PartitionUsage> primaries,
+            boolean idleCore)
+            implements CborMessage {}
 
     record ReplicaSize(PartitionId partition, long bytes) {}
 

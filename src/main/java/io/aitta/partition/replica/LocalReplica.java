@@ -58,6 +58,7 @@ public final class LocalReplica {
     private final ActorRef<Replica.Command> actor;
     private final ReplicaStore store;
     private final ChangeLog changes = new ChangeLog();
+    private final WriteLoad load = new WriteLoad();
     private final NodeClock clock;
     final StallDetector stalls;
     final DiskSpaceTracker disks;
@@ -132,6 +133,10 @@ public final class LocalReplica {
 
     public ReplicaStore store() {
         return store;
+    }
+
+    public WriteLoad load() {
+        return load;
     }
 
     public ChangeLog changes() {

@@ -62,13 +62,14 @@ class Proposer {
 
     /** Evaluates the first writes. The caller must append the entry to the log. */
     Proposal evaluate(List<Replica.Write> writes, Status status) {
-
+        long beginNanos = System.nanoTime();
         var operations = new ArrayList<byte[]>();
         writes.forEach(write -> operations.addAll(write.operations()));
         evaluatorFor(status).rejectGrowth(local.disks.growthRejection(status.membership()));
         var result = evaluator.evaluate(operations, local.nowMillis(), batchBytes);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 
+        local.load().evaluated(operations.subList(0, result.outcomes().size()), beginNanos, System.nanoTime());
         var evaluated = new ArrayList<Replica.Write>(writes.size());
         var rest = new ArrayList<Replica.Write>(0);
         int left = result.outcomes().size();

@@ -553,10 +553,12 @@ final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEv
             local.applying = index.value();
             inFlight.applying(index);
             local.changes().add(entry, replicaContext.replication().residentBytes());
+            long beginNanos = System.nanoTime();
             local.stalls.watch(() -> {
                 applyToStore(entry, state);
                 return null;
             });
+            local.load().worked(System.nanoTime() - beginNanos);
             inFlight.applied(index, entry.term());
         }
         if (!owned.equals(local.slots())) {

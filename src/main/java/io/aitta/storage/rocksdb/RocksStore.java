@@ -1,6 +1,10 @@
 package io.aitta.storage.rocksdb;
 
+import com.google.common.primitives.Longs;
+import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.kv.SlotRanges;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -13,6 +17,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.rocksdb.RocksDBException;
 import org.rocksdb.WriteBatch;
 
@@ -265,6 +270,24 @@ public final class RocksStore implements Store {
             }
             return bytes;
         });
+    }
+
+    @Override
+    public long largestBucketBytes(PartitionId partition) {
+        var replica = replicas.get(partition);
+        if (replica == null) {
+            return 0;
+        }
+        var state = replica.applyState();
+        var slots = SlotRanges.of(state);
+        var buckets = IntStream.iterate(
+                        slots.first(), slot -> slot < slots.last(), slot -> slot + KeyHash.SLOTS_PER_BUCKET)
+                .mapToObj(slot -> RowKeys.rowsOf(state.getDataId(), new SlotRange(slot, slot)))
+                .toList();
+        return engine.guard()
+                .inside(
+                        "report the sizes of buckets",
+                        () -> Longs.max(Engine.withRanges(buckets, engine::approximateSizes)));
     }
 
     @Override

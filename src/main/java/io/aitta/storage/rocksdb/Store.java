@@ -50,6 +50,9 @@ public interface Store extends AutoCloseable {
      */
     Map<PartitionId, Long> replicaBytes();
 
+    /** The part of {@link #replicaBytes} that is in the largest bucket; 0 if there is no such replica. */
+    long largestBucketBytes(PartitionId partition);
+
     /** Waits for readers, flushes and closes. Idempotent. */
     @Override
     void close();

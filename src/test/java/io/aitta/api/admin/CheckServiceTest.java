@@ -5,12 +5,15 @@ import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_REPAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.node.health.ClusterHealth.NodeState;
 import io.aitta.node.health.Fault;
 import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.reconciler.PartitionReport;
+import io.aitta.orchestrator.reconciler.PartitionUsage;
+import io.aitta.orchestrator.reconciler.SplitSettings;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.singleton.TestViews;
 import io.aitta.orchestrator.singleton.TopologyView;
@@ -18,6 +21,7 @@ import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.Move;
 import io.aitta.orchestrator.topology.PlannedMove;
 import io.aitta.orchestrator.topology.ReplicaInfo;
+import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.Disk;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
@@ -104,12 +108,24 @@ class CheckServiceTest {
                     view,
                     messages,
                     live,
+                    SplitSettings.DEFAULT,
                     () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(planned, shortages)));
             return Responses.done(checks.checkCluster(
                     CheckClusterRequest.getDefaultInstance(), Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);
         }
+    }
+
+    @Test
+    void a_hot_slot_is_reported_without_its_key() {
+        var partition = view.current().partitionsOf("users").get(0);
+        var hot = new PartitionUsage.HotSlot(7, ByteString.copyFromUtf8("secret"), 80);
+        var usage = new PartitionUsage(partition.id(), partition.slots(), 0, 0, 0.9, Optional.of(hot));
+        nodes.usages.put(partition.preferredPrimary(), new NodeAgents.Usage(0, 0, List.of(), List.of(usage), true));
+        assertThat(onlyFinding().getMessage())
+                .startsWith("users/0 gets 80 % of its writes in slot 7")
+                .doesNotContain("secret");
     }
 
     private CheckFinding onlyFinding() {

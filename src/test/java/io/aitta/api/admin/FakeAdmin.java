@@ -4,6 +4,7 @@ import io.aitta.api.Call;
 import io.aitta.api.TopologySource;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.node.health.ClusterHealth.NodeState;
+import io.aitta.orchestrator.reconciler.SplitSettings;
 import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.singleton.OrchestratorReply;
 import io.aitta.orchestrator.singleton.TestViews;
@@ -33,7 +34,8 @@ public final class FakeAdmin {
     public FakeAdmin(TopologySource messages, PartitionAccess partitions, LimitSettings limits) {
         var nodes = new FakeNodes().with("n001", NodeState.UP);
         var view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("default", 16)));
-        service = new AdminServiceFactory(view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits)
+        service = new AdminServiceFactory(
+                        view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits, SplitSettings.DEFAULT)
                 .create(
                         (command, deadlineNanos) -> {
                             submitted.add(command);

@@ -36,7 +36,7 @@ final class FakeNodes extends FakeHealth implements NodeAgents {
     /** Vitals that a node reports from the second request on. */
     final Map<NodeId, Vitals> later = new TreeMap<>();
 
-    final Map<NodeId, DiskUsage> diskUsages = new TreeMap<>();
+    final Map<NodeId, Usage> usages = new TreeMap<>();
     final Map<NodeId, Digest> digests = new TreeMap<>();
     /** Nodes that were asked to take part in a comparison. */
     final List<NodeId> begun = new ArrayList<>();
@@ -103,8 +103,8 @@ final class FakeNodes extends FakeHealth implements NodeAgents {
     }
 
     @Override
-    public CompletionStage<Optional<DiskUsage>> diskUsage(NodeId node, Duration limit) {
-        return CompletableFuture.completedFuture(Optional.ofNullable(diskUsages.get(node)));
+    public CompletionStage<Optional<Usage>> usage(NodeId node, Duration limit) {
+        return CompletableFuture.completedFuture(Optional.ofNullable(usages.get(node)));
     }
 
     @Override

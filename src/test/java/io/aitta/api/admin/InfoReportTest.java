@@ -43,7 +43,8 @@ class InfoReportTest {
                 Map.of("users", 100L, "other", 7L),
                 1_000,
                 400,
-                5);
+                5,
+                Map.of("users", 3L));
     }
 
     private static Replica replica(String node, Role role, long lag, boolean known) {

@@ -129,8 +129,9 @@ class ReplicaServiceTest {
 
     @Test
     void a_move_to_a_node_that_lacks_the_space_is_rejected() {
-        nodes.diskUsages.put(N1, new NodeAgents.DiskUsage(0, 0, List.of(new NodeAgents.ReplicaSize(FIRST, 90 << 20))));
-        nodes.diskUsages.put(N4, new NodeAgents.DiskUsage(100 << 20, 0, List.of()));
+        nodes.usages.put(
+                N1, new NodeAgents.Usage(0, 0, List.of(new NodeAgents.ReplicaSize(FIRST, 90 << 20)), List.of(), false));
+        nodes.usages.put(N4, new NodeAgents.Usage(100 << 20, 0, List.of(), List.of(), false));
         var request = MigrateRequest.newBuilder()
                 .setTable("users")
                 .setFrom("n001")
@@ -140,7 +141,7 @@ class ReplicaServiceTest {
                 .hasMessageContaining("the replica has 90 MiB, but node n004 can take only 80 MiB more");
         assertThat(submitted).isEmpty();
 
-        nodes.diskUsages.put(N4, new NodeAgents.DiskUsage(200 << 20, 0, List.of()));
+        nodes.usages.put(N4, new NodeAgents.Usage(200 << 20, 0, List.of(), List.of(), false));
         done(replicas.migrate(request, soon()));
         assertThat(submitted).hasSize(1);
     }

@@ -213,9 +213,9 @@ class LiveCommandsTest extends SingleNodeFixture {
         shell.run("partition", "list", "--live")
                 .prints(
                         """
-                TABLE  PARTITION  STATE     TERM  PRIMARY       INDEX  OTHERS                               MOVE
-                users          3  active       7  n1              100  n2 -12, n3                           -
-                users          3  slowdown     7  n1       1000000000  n2 silent, n3 failed, (n4) snapshot  #12
+                TABLE  PARTITION  SLOTS  SIZE  BUSY  STATE     TERM  PRIMARY       INDEX  OTHERS                               MOVE
+                users          3  0-0    -     -     active       7  n1              100  n2 -12, n3                           -
+                users          3  0-0    -     -     slowdown     7  n1       1000000000  n2 silent, n3 failed, (n4) snapshot  #12
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "partition", "list", "--live").out());
@@ -414,8 +414,8 @@ class LiveCommandsTest extends SingleNodeFixture {
 
                 table cache is gone
 
-                TABLE  PARTITION  TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
-                users          3     7  n1       -            -         -
+                TABLE  PARTITION  SLOTS  TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
+                users          3  0-0       7  n1       -            -         -
                 """);
         var json = new ObjectMapper()
                 .readTree(shell.run("-o", "json", "query", "--diff", "17").out());

@@ -180,30 +180,32 @@ class CommandsTest extends SingleNodeFixture {
                 shell.run("table", "list"),
                 0,
                 """
-                TABLE    PARTITIONS  REPLICAS  DEFAULT TTL  DEFAULT READS  MAX VALUE  CREATED  LEARNERS  SHORT
-                _meta             1         1  never        strong         -                0  -             0
-                default           1         1  never        strong         -          %7d  -             0
-                t                 2         1  never        strong         -          %7d  -             0
+                TABLE    KIND     PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
+                _meta    single            1         1  never  strong  -                0  -             0
+                default  single            1         1  never  strong  -          %7d  -             0
+                t        sharded           2         1  never  strong  -          %7d  -             0
                 """
                         .formatted(createdEpoch("default"), epoch));
         expect(
                 shell.run("table", "describe", "t"),
                 0,
                 """
-                TABLE  PARTITIONS  REPLICAS  DEFAULT TTL  DEFAULT READS  MAX VALUE  CREATED  LEARNERS  SHORT
-                t               2         1  never        strong         -          %7d  -             0
+                TABLE  KIND     PARTITIONS  REPLICAS  TTL    READS   MAX VALUE  CREATED  LEARNERS  SHORT
+                t      sharded           2         1  never  strong  -          %7d  -             0
 
-                TABLE  PARTITION  TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
-                t              0     1  n1       -            -         -
-                t              1     1  n1       -            -         -
+                TABLE  PARTITION  SLOTS       TERM  PRIMARY  SECONDARIES  LEARNERS  MOVE
+                t              0  0-8191         1  n1       -            -         -
+                t              1  8192-16383     1  n1       -            -         -
                 """
                         .formatted(epoch));
         assertThat(json("table", "describe", "t").at("/partitions/1/replicas/0"))
                 .isEqualTo(tree("{'node':'n1','role':'ROLE_PRIMARY'}"));
         assertThat(json("table", "list").at("/tables/2"))
-                .isEqualTo(tree("{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
-                        + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
-                        + "'max_value_bytes':0},'learners':{},'under_replicated':0}"));
+                .isEqualTo(
+                        tree(
+                                "{'name':'t','partitions':2,'replicas':1,'created_epoch':'" + epoch + "','options':"
+                                        + "{'default_time_to_live_millis':'0','default_read_consistency':'READ_CONSISTENCY_STRONG',"
+                                        + "'max_value_bytes':0},'learners':{},'under_replicated':0,'sharded':true,'partitions_wanted':0}"));
         expect(shell.run("table", "drop", "t", "--yes"), 0, "table t dropped, epoch " + epoch() + "\n");
         assertThat(shell.run("table", "drop", "t", "--yes").status()).isEqualTo(1);
         assertThat(shell.run("table", "describe", "t").status()).isEqualTo(1);
@@ -240,7 +242,7 @@ class CommandsTest extends SingleNodeFixture {
                     .matches("(?s)epoch " + epoch()
                             + ", cluster \\S+, orchestrator on n1, 3 of 3 nodes up\n\nNODE  STATE.*")
                     .contains("n3    up     zone2       1  " + three.endpoint(2))
-                    .contains("default          0     1  n2       n3, n1       -");
+                    .contains("default          0  0-16383     1  n2       n3, n1       -");
             assertThat(text.out().lines()).allMatch(line -> line.length() <= 100);
         }
         assertThat(shell.run("partition", "list").out().lines()).hasSize(3);

@@ -270,7 +270,7 @@ class OneKeyCommandsTest extends SingleNodeFixture {
                         + "\"default_read_consistency\":\"READ_CONSISTENCY_EVENTUAL\",\"max_value_bytes\":65536}");
         shell.run("table", "alter", "t", "--default-ttl", "never", "--max-value-size", "100")
                 .prints("table t altered, epoch " + epoch() + "\n");
-        assertThat(shell.run("table", "describe", "t").out()).contains("never        eventual       100B");
+        assertThat(shell.run("table", "describe", "t").out()).contains("never  eventual  100B");
         assertThat(shell.run("-o", "json", "table", "alter", "t", "--default-consistency", "session")
                         .out())
                 .startsWith("{\"epoch\":\"" + epoch() + "\",\"table\":{\"name\":\"t\"")

@@ -55,7 +55,7 @@ import org.junit.jupiter.api.Test;
 class ReconcilerTest {
     private static final long S = 1_000_000_000L;
     private static final Reconciler.Settings SETTINGS =
-            new Reconciler.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, true);
+            new Reconciler.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, true, SplitSettings.MANUAL);
 
     private Reconciler reconciler = reconciler(SETTINGS);
     private Planner.Plan plan = new Planner.Plan(List.of(), List.of(), Set.of());
@@ -409,7 +409,8 @@ class ReconcilerTest {
 
     @Test
     void aFailedTransferFreesItsSlotAndIsRetriedLater() {
-        reconciler = reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true));
+        reconciler =
+                reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true, SplitSettings.MANUAL));
         led("n2", 0, 1);
         assertThat(decide().commands()).containsExactly(transfer(0, "n2", "n1"));
         now += PrimaryTransfers.TRY_NANOS;
@@ -431,7 +432,8 @@ class ReconcilerTest {
 
     @Test
     void thereIsNoTransferToAPreferredPrimaryThatLagsOrIsUnreachable() {
-        reconciler = reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true));
+        reconciler =
+                reconciler(new Reconciler.Settings(3, 2, 1, 600 * S, 0, 60 * S, 5 * S, true, SplitSettings.MANUAL));
         led("n2", 0);
         report(group(id(0), "n2", "n1", "n3").lagging("n1"));
         assertThat(decide().commands()).isEmpty();
@@ -478,7 +480,8 @@ class ReconcilerTest {
 
     @Test
     void nodesThatComeSetOffNoBalanceIfThatIsNotWanted() {
-        reconciler = reconciler(new Reconciler.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, false));
+        reconciler = reconciler(
+                new Reconciler.Settings(3, 2, 2, 600 * S, 10 * S, 60 * S, 5 * S, false, SplitSettings.MANUAL));
         decide();
         nodes.put(node("n6"), NodeInfo.unregistered(node("n6"), "i-n6", "h", 1, 2, 3, "z", 1));
         up.add(node("n6"));
@@ -609,7 +612,7 @@ class ReconcilerTest {
                 partition.withSlots(SlotRange.evenPart(partition.id().partition(), partitions.size())));
         var table = new TableInfo("t", new Epoch(1), partitions.size(), 3).withBalanceDue(balanceDue);
         var topology = new Topology(new Epoch(epoch), "c", nodes.values(), Map.of(table, partitions), moves, List.of());
-        return reconciler.decide(topology, up, unhealthy, capacity, reports, now, 42);
+        return reconciler.decide(topology, up, unhealthy, ClusterUsage.UNKNOWN.withDisks(capacity), reports, now, 42);
     }
 
     private void plan(PlannedMove... planned) {

@@ -123,7 +123,7 @@ final class FakeNodeAgents implements NodeAgents {
     }
 
     @Override
-    public CompletionStage<Optional<DiskUsage>> diskUsage(NodeId node, Duration limit) {
+    public CompletionStage<Optional<Usage>> usage(NodeId node, Duration limit) {
         return CompletableFuture.completedFuture(Optional.empty());
     }
 

@@ -2,12 +2,15 @@ package io.aitta.orchestrator.singleton;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
 
+import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
 import io.aitta.orchestrator.balancer.SpaceShortage;
 import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.membership.SeedElection;
+import io.aitta.orchestrator.reconciler.PartitionUsage;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Primary;
 import io.aitta.orchestrator.topology.TopologyCommand.PrimaryReport;
@@ -83,7 +86,10 @@ class MessageSerializationTest {
         survives(new OrchestratorReply.Unknown("sentence"));
         var shortage = new SpaceShortage(MOVE_CAUSE_DRAIN, new NodeId("n1"), 2, 100);
         survives(new OrchestratorReply.Status(OptionalInt.of(1), List.of(shortage)));
-        survives(new NodeAgents.DiskUsage(-1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7))));
+        var hot = new PartitionUsage.HotSlot(3, ByteString.copyFromUtf8("k"), 60);
+        var primary = new PartitionUsage(new PartitionId("t", 1, 2), SlotRange.ALL, 7, 1, 0.5, Optional.of(hot));
+        survives(new NodeAgents.Usage(
+                -1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7)), List.of(primary), true));
         survives(new RegistrarMessage.Welcome(cluster()));
         survives(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "sentence"));
     }

@@ -11,6 +11,7 @@ import io.aitta.orchestrator.membership.KnownCluster;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.Reconciler;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
+import io.aitta.orchestrator.reconciler.SplitSettings;
 import io.aitta.orchestrator.singleton.FakeMeta.Fate;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Change;
 import io.aitta.orchestrator.singleton.OrchestratorMessage.Hello;
@@ -719,7 +720,8 @@ class OrchestratorTest {
 
     @Test
     void metaOfAClusterThatOneNodeBootstrappedIsKeptByThreeWhenThreeAreThere() {
-        reconciling = new Reconciler(new Reconciler.Settings(8, 2, 4, 1L << 50, 1, 1L << 50, 1L << 50, true))::decide;
+        reconciling = new Reconciler(
+                new Reconciler.Settings(8, 2, 4, 1L << 50, 1, 1L << 50, 1L << 50, true, SplitSettings.MANUAL))::decide;
         agents.follow(metaReport());
         var orchestrator = bootstrapped();
         orchestrator.tell(drop("default", LONG));
@@ -787,7 +789,7 @@ class OrchestratorTest {
                 Duration.ofMillis(50),
                 Duration.ofSeconds(3),
                 Duration.ofMillis(50),
-                new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true));
+                new Reconciler.Settings(8, 2, 4, 1, 1, 1, 1, true, SplitSettings.MANUAL));
         // The other parts are for the registrar.
         var node = new Orchestrator.Node(null, null, null, health, meta, agents, null, null);
         return KIT.spawn(Orchestrator.create(settings, node, () -> reconciling, topology -> last = topology));

@@ -59,7 +59,8 @@ final class RandomCommands {
                     case 2 ->
                         new TopologyCommand.BeginSplits(
                                 expected(),
-                                some(() -> new TopologyCommand.PlannedSplit(partition(), "at random")),
+                                some(() ->
+                                        new TopologyCommand.PlannedSplit(partition(), random.nextInt(5), "at random")),
                                 true);
                     case 0 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
                     case 1 -> new TopologyCommand.ReportBalanced(expected(), some(this::table));

@@ -71,8 +71,8 @@ class TopologyCodecTest {
     @Test
     @Tag("slow")
     void theLargestTopologyFitsIntoOneRecord() {
-        int tables = TopologyState.MAX_PARTITIONS_OF_CLUSTER / TopologyState.MAX_PARTITIONS;
-        int replicas = TopologyState.MAX_REPLICAS_OF_CLUSTER / TopologyState.MAX_PARTITIONS_OF_CLUSTER;
+        int tables = ClusterLimits.MAX_PARTITIONS_OF_CLUSTER / TopologyState.MAX_PARTITIONS;
+        int replicas = ClusterLimits.MAX_REPLICAS_OF_CLUSTER / ClusterLimits.MAX_PARTITIONS_OF_CLUSTER;
         assertThat(encodedSize(300, tables, TopologyState.MAX_PARTITIONS, replicas))
                 .isLessThan(700_000);
     }

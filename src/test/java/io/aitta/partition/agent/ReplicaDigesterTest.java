@@ -175,8 +175,8 @@ class ReplicaDigesterTest {
     }
 
     @Test
-    void aNodeReportsItsDiskUsage() {
-        var usage = n1.agents.diskUsage(N2, LIMIT).toCompletableFuture().join().orElseThrow();
+    void aNodeReportsItsUsage() {
+        var usage = n1.agents.usage(N2, LIMIT).toCompletableFuture().join().orElseThrow();
         assertThat(usage.bytesAboveReserve()).isEqualTo(300);
     }
 }

@@ -141,7 +141,7 @@ public final class LiveNode implements AutoCloseable {
                         List.of(dir),
                         () -> 300,
                         metrics,
-                        () -> new NodeStatistics.ResourceUsage(Map.of("t", 7L), 1_000, 400, 5))),
+                        () -> new NodeStatistics.ResourceUsage(Map.of("t", 7L), 1_000, 400, 5, Map.of()))),
                 NodeAgent.NAME,
                 onReplicas);
         agents = new ClusterNodeAgents(id, calls);

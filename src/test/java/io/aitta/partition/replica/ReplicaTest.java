@@ -813,6 +813,11 @@ class ReplicaTest {
         }
 
         @Override
+        public long largestBucketBytes(PartitionId partition) {
+            return 0;
+        }
+
+        @Override
         public Map<PartitionId, Long> replicaBytes() {
             return Map.of();
         }

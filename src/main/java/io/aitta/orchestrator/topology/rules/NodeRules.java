@@ -22,11 +22,6 @@ final class NodeRules {
 
     private NodeRules() {}
 
-    /** Whether the node's weight and overrides allow replicas to be placed on it. */
-    static boolean takesReplicas(NodeInfo node) {
-        return node.weight() > 0 && !node.draining() && !node.lost();
-    }
-
     static void checkZone(String zone) {
         Validation.rejectIf(
                 !ZONE.matcher(zone).matches(),
@@ -84,7 +79,7 @@ final class NodeRules {
         NodeInfo node = Validation.node(topology, drain.node());
         drain.replacement().ifPresent(replacement -> checkReplacement(topology, drain, replacement, now.up()));
         boolean somebody = topology.nodes().stream()
-                .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && takesReplicas(other));
+                .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && other.takesReplicas());
         Validation.rejectIf(
                 !somebody,
                 ErrorReason.NOT_ENOUGH_NODES,

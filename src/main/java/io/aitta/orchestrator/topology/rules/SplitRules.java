@@ -3,16 +3,18 @@ package io.aitta.orchestrator.topology.rules;
 import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.topology.ClusterLimits;
 import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Splits;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
 import io.aitta.orchestrator.topology.TopologyBuilder;
 import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.proto.v1.ErrorReason;
-import io.aitta.raft.Term;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 
 /**
  * Rules for splits. One epoch shrinks the parent and adds the child on the same nodes. The parent's primary does the
@@ -48,37 +50,33 @@ final class SplitRules {
     static TopologyBuilder begin(Topology topology, TopologyCommand.BeginSplits begin) {
         Validation.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
         var next = topology.toBuilder();
+        var tables = new HashMap<String, TableInfo>();
+        topology.tables().forEach(table -> tables.put(table.name(), table));
+        var begun = new HashSet<PartitionId>();
         for (var split : begin.splits()) {
-            Topology now = next.preview();
             PartitionId id = split.partition();
-            if (now.partition(id).filter(parent -> maySplit(now, parent)).isEmpty()) {
+            if (topology.partition(id).filter(topology::maySplit).isEmpty() || !begun.add(id)) {
                 continue;
             }
-            PartitionInfo child = next.split(id);
-            next.describe(
-                    "%s was split %s: partition %d owns slots %d to %d",
-                    Descriptions.of(id),
-                    split.reason(),
-                    child.id().partition(),
-                    child.slots().first(),
-                    child.slots().last());
-            TableInfo table = now.table(id.table()).orElseThrow().afterSplit();
-            // Moves would delay the remaining splits, and might have to be undone after them.
-            if (begin.balance() && table.partitions() == table.partitionsWanted()) {
-                TableRules.setBalanceDue(next, List.of(table), true);
-            }
+            TableInfo grown = tables.get(id.table()).afterSplit();
+            // Near the cluster's limits, the table grows as far as it can.
+            Stream.of(grown.withPartitionsWanted(Math.max(grown.partitionsWanted(), split.goal())), grown)
+                    .filter(table -> ClusterLimits.allow(tables.values(), table))
+                    .findFirst()
+                    .ifPresent(table -> {
+                        PartitionInfo child = next.split(id);
+                        boolean isDue = table.balanceDue() || begin.balance() && !table.awaitsSplits();
+                        tables.put(table.name(), table.withBalanceDue(isDue));
+                        next.put(tables.get(table.name()))
+                                .describe(
+                                        "%s was split %s: partition %d owns slots %d to %d",
+                                        Descriptions.of(id),
+                                        split.reason(),
+                                        child.id().partition(),
+                                        child.slots().first(),
+                                        child.slots().last());
+                    });
         }
         return next;
-    }
-
-    static boolean maySplit(Topology topology, PartitionInfo partition) {
-        TableInfo table = topology.table(partition.id().table()).orElseThrow();
-        return table.isSharded()
-                && Splits.buckets(partition.slots()) > 1
-                && partition.term().isNewerThan(Term.ZERO)
-                && !partition.recovering()
-                && !topology.splitting().containsKey(partition.id())
-                && !topology.moves().byPartition().containsKey(partition.id())
-                && TopologyState.isWithinLimits(topology, table.afterSplit());
     }
 }

@@ -6,6 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.balancer.Placement;
 import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.topology.ClusterLimits;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.TableInfo;
@@ -166,7 +167,7 @@ final class TableRules {
         var zones = new TreeSet<String>();
         topology.nodes().forEach(node -> zones.add(node.zone()));
         long there = topology.nodes().stream()
-                .filter(NodeRules::takesReplicas)
+                .filter(NodeInfo::takesReplicas)
                 .filter(node -> node.zone().equals(set.zone()))
                 .count();
         Validation.rejectIf(
@@ -201,11 +202,11 @@ final class TableRules {
 
     static void checkLimits(Topology topology, TableInfo table, ErrorReason reason) {
         Validation.rejectIf(
-                !TopologyState.isWithinLimits(topology, table),
+                !ClusterLimits.allow(topology.tables(), table),
                 reason,
-                "the cluster would have more than " + TopologyState.MAX_TABLES + " tables, or "
-                        + TopologyState.MAX_PARTITIONS_OF_CLUSTER + " partitions or "
-                        + TopologyState.MAX_REPLICAS_OF_CLUSTER
+                "the cluster would have more than " + ClusterLimits.MAX_TABLES + " tables, or "
+                        + ClusterLimits.MAX_PARTITIONS_OF_CLUSTER + " partitions or "
+                        + ClusterLimits.MAX_REPLICAS_OF_CLUSTER
                         + " replicas in all tables; ask for fewer or drop a table");
     }
 
@@ -216,7 +217,7 @@ final class TableRules {
      * back.
      */
     private static boolean isAnyAway(Topology topology, Set<NodeId> up) {
-        return topology.nodes().stream().anyMatch(node -> NodeRules.takesReplicas(node) && !up.contains(node.id()));
+        return topology.nodes().stream().anyMatch(node -> node.takesReplicas() && !up.contains(node.id()));
     }
 
     static TopologyBuilder rebalance(Topology topology, AdminCommand.Rebalance rebalance) {
@@ -261,7 +262,7 @@ final class TableRules {
     // ---- nodes for tables ---------------------------------------------------------------------------------------
 
     private static Predicate<NodeInfo> usable(Set<NodeId> up) {
-        return node -> up.contains(node.id()) && NodeRules.takesReplicas(node);
+        return node -> up.contains(node.id()) && node.takesReplicas();
     }
 
     /** The node, with its number of replicas of ordinary tables. */

@@ -6,7 +6,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.topology.AdminCommand;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.PartitionInfo;
 import io.aitta.orchestrator.topology.Rejection;
 import io.aitta.orchestrator.topology.TableInfo;
 import io.aitta.orchestrator.topology.Topology;
@@ -32,12 +31,6 @@ public final class TopologyState {
     public static final int MAX_PARTITIONS = KeyHash.BUCKETS;
     /** The maximum number of voters of a partition, and of its learners in one zone. */
     public static final int MAX_REPLICAS = 7;
-    /** The maximum number of tables. With the following two limits, it bounds the size of a topology. */
-    public static final int MAX_TABLES = 1_000;
-    /** The maximum number of partitions of all tables. */
-    public static final int MAX_PARTITIONS_OF_CLUSTER = 32_768;
-    /** The maximum number of wanted voters and learners of all partitions. */
-    public static final int MAX_REPLICAS_OF_CLUSTER = 131_072;
 
     private interface CommandRule<O> {
         TopologyBuilder apply(Topology topology, O adminCommand, ByAdmin now);
@@ -133,21 +126,6 @@ public final class TopologyState {
         return changes.isEmpty()
                 ? new Decision.Unchanged()
                 : new Decision.Changed(working.toBuilder().build(), changes);
-    }
-
-    /** Whether the cluster stays within its limits if the table, which may be a new one, is as given. */
-    static boolean isWithinLimits(Topology topology, TableInfo table) {
-        var all = new ArrayList<>(topology.tables());
-        all.removeIf(other -> other.name().equals(table.name()));
-        all.add(table);
-        return all.size() <= MAX_TABLES
-                && all.stream().mapToLong(TableInfo::partitionsWanted).sum() <= MAX_PARTITIONS_OF_CLUSTER
-                && all.stream().mapToLong(TableInfo::totalReplicasWanted).sum() <= MAX_REPLICAS_OF_CLUSTER;
-    }
-
-    /** Whether the rules allow the partition to split now. */
-    public static boolean maySplit(Topology topology, PartitionInfo partition) {
-        return SplitRules.maySplit(topology, partition);
     }
 
     /** The message for a node whose data directory is not the one that the cluster knows. */

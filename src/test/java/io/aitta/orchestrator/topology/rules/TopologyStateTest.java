@@ -13,6 +13,7 @@ import io.aitta.orchestrator.topology.AdminCommand.CreateTable;
 import io.aitta.orchestrator.topology.AdminCommand.DropTable;
 import io.aitta.orchestrator.topology.AdminCommand.SetLearners;
 import io.aitta.orchestrator.topology.AdminCommand.SetReplicas;
+import io.aitta.orchestrator.topology.ClusterLimits;
 import io.aitta.orchestrator.topology.Epoch;
 import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.orchestrator.topology.PartitionInfo;
@@ -226,7 +227,7 @@ class TopologyStateTest {
 
     @Test
     void thereIsALimitForTheNumberOfTables() {
-        for (int table = topology.tables().size(); table < TopologyState.MAX_TABLES; table++) {
+        for (int table = topology.tables().size(); table < ClusterLimits.MAX_TABLES; table++) {
             accept(create("t" + table, 1, 1));
         }
         assertThat(rejected(create("more", 1, 1)).message()).contains("more than 1000 tables");

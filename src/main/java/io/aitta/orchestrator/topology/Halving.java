@@ -7,12 +7,12 @@ import java.util.List;
 import java.util.TreeSet;
 
 /** Where partitions are split: in the middle, at a bucket boundary. Keys are hashed, so that halves the data too. */
-public final class Splits {
+public final class Halving {
     /** The order in which a table's partitions are split on request. */
     public static final Comparator<SlotRange> WIDEST_FIRST =
-            Comparator.comparingInt(Splits::buckets).reversed().thenComparingInt(SlotRange::first);
+            Comparator.comparingInt(Halving::buckets).reversed().thenComparingInt(SlotRange::first);
 
-    private Splits() {}
+    private Halving() {}
 
     public static int buckets(SlotRange slots) {
         return slots.lastBucket() - slots.firstBucket() + 1;

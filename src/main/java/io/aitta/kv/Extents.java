@@ -95,6 +95,11 @@ final class Extents {
         removed.add(bound(name));
     }
 
+    void removeConsecutive(List<ByteString> names) {
+        rows.deleteRange(names.get(0), Elements.after(names.get(names.size() - 1)), names.size());
+        names.forEach(name -> removed.add(bound(name)));
+    }
+
     /** Shrinks the extents whose first or last row was removed, and writes all to the metadata. */
     void store() {
         var stored = ByteBuffer.allocate(2 * extents.size() * (1 + BOUND_BYTES));

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import com.google.common.collect.Lists;
 import com.google.common.hash.Hashing;
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
@@ -25,6 +26,11 @@ public final class SortedSetValue {
 
     /** A random member is chosen among this many neighbors, which evens out the gaps between hashes, as in Redis. */
     private static final int RANDOM_CANDIDATES = 32;
+
+    private static final int RANK_STRIDE = 100;
+
+    /** The index rows of more members are deleted as a range, which halves the size of the change. */
+    private static final int MANY = 2 * Elements.FEW_ROWS;
 
     public static final Window ALL = Window.between(INDEX, MEMBER);
 
@@ -132,9 +138,23 @@ public final class SortedSetValue {
                 && Elements.ORDER.compare(window.from(), ALL.nameAt(index::visit, 0, size())) <= 0;
     }
 
+    /** Counts the members on both sides in turns, until one side ends. */
     public long rank(Entry entry, boolean reverse) {
         var name = entry.indexName();
-        return count(reverse ? Window.between(Elements.after(name), ALL.to()) : Window.between(ALL.from(), name));
+        Window[] sides = {Window.between(ALL.from(), name), Window.between(Elements.after(name), ALL.to())};
+        int wanted = reverse ? 1 : 0;
+        for (long turn = 0; ; turn++) {
+            int side = (int) ((wanted + turn) % 2);
+            var window = sides[side];
+            visit(window.limited(RANK_STRIDE, 1), (next, rest) -> {
+                sides[side] = rest;
+                return false;
+            });
+            if (sides[side] == window) {
+                long count = turn / 2 * RANK_STRIDE + count(window.limited(0, RANK_STRIDE));
+                return side == wanted ? count : size() - 1 - count;
+            }
+        }
     }
 
     /** Visits members in the order of their {@link Entry#hash hashes}. Returns whether the visitor stopped. */
@@ -198,7 +218,13 @@ public final class SortedSetValue {
             MeteredRows.requireWritable(0, bytes[0]);
             return entries.add(entry);
         });
-        entries.forEach(this::remove);
+        if (entries.size() > MANY) {
+            entries.forEach(entry -> rows.remove(memberName(entry.member())));
+            index.removeConsecutive(
+                    Lists.transform(window.reverse() ? Lists.reverse(entries) : entries, Entry::indexName));
+        } else {
+            entries.forEach(this::remove);
+        }
         return entries;
     }
 

@@ -92,6 +92,19 @@ class CollectionsTest {
     }
 
     @Test
+    void aLargeRangeOfASortedSetIsRemovedFromItsIndexAtOnce() {
+        fill("zadd k", "# #", 600);
+        assertThat(redis.list("zpopmax k 300")).hasSize(600);
+        assertThat(redis.state.changes.get(0).getFieldsList()).hasSize(300);
+        assertThat(redis.list("zrange k -1 -1")).containsExactly("299");
+        assertThat(redis.state.fields()).hasSize(1);
+        for (long rank : List.of(0, 100, 101, 198, 199, 299)) {
+            assertThat(redis.call("zrank k " + rank)).isEqualTo(rank);
+            assertThat(redis.call("zrevrank k " + rank)).isEqualTo(299 - rank);
+        }
+    }
+
+    @Test
     void aCommandBeyondALimitChangesNothing() {
         for (int i = 0; i < 3; i++) {
             redis.call("rpush k " + "x".repeat(400_000));

@@ -2,6 +2,7 @@ package io.aitta.api.redis;
 
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.api.SlotRule;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
@@ -19,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.Function;
 
 /**
  * Plans a {@link DataCommand} from its registration alone: divides it if it cannot be atomic, fetches the remaining parts of a
@@ -36,6 +36,11 @@ final class CommandPlanner {
     private final DataCommand command;
     private final TableSettings table;
     private final RedisCommand whole;
+
+    /** The first parts of a large reply. They are kept serialized, because small elements take ten times more as objects. */
+    private final List<byte[]> packed = new ArrayList<>(0);
+
+    private int packedElements;
 
     private final List<RedisReply> parts = new ArrayList<>(1);
     /** The slot of the keys, if the command is one step. */
@@ -61,26 +66,48 @@ final class CommandPlanner {
     }
 
     static Plan plan(Request request, DataCommand command) {
-        return new CommandPlanner(request, command, request.from(1)).plan(Reply::value);
+        return new CommandPlanner(request, command, request.from(1)).plan();
     }
 
-    /** @param toReply receives the merged reply, unless that is an error */
-    Plan plan(Function<RedisReply, Reply> toReply) {
-        return collect(steps(), toReply);
+    private Plan plan() {
+        return collect(steps());
     }
 
-    private Plan collect(List<Step> steps, Function<RedisReply, Reply> toReply) {
+    private Plan collect(List<Step> steps) {
         return new Plan.Keyed(steps, replies -> {
             replies.forEach(this::add);
             var last = replies.get(replies.size() - 1);
-            return last.hasNext()
-                    ? collect(List.of(part(last.getNext(), 0)), toReply)
-                    : toReply.apply(Replies.merge(parts));
+            return last.hasNext() ? collect(List.of(part(last.getNext(), 0))) : merged();
         });
     }
 
+    private Reply merged() {
+        var rest = Replies.merge(parts);
+        if (packed.isEmpty()) {
+            return Reply.value(rest);
+        }
+        return to -> {
+            to.aggregate(rest.getKind(), packedElements + rest.getElementsCount());
+            packed.forEach(part -> to.elements(unpack(part)));
+            to.elements(rest);
+        };
+    }
+
+    private static RedisReply unpack(byte[] part) {
+        try {
+            return RedisReply.parseFrom(part);
+        } catch (InvalidProtocolBufferException impossible) {
+            throw new IllegalStateException(impossible);
+        }
+    }
+
     private void add(RedisReply part) {
-        parts.add(part);
+        if (part.hasNext() && part.getElementsCount() > 0) {
+            packed.add(part.toByteArray());
+            packedElements += part.getElementsCount();
+        } else {
+            parts.add(part);
+        }
         replyItems += part.getElementsCount() / (part.getKind() == RedisReply.Kind.MAP ? 2 : 1);
         for (var element : part.getElementsList()) {
             replyBytes += element.getElementsCount() > 0

@@ -497,8 +497,10 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             queue.groupIsDone();
             for (Step step : done) {
                 int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
-                int elements =
-                        step.outcome == null ? 0 : step.outcome.getRedis().getElementsCount();
+                // CommandPlanner serializes a part that has a successor.
+                int elements = step.outcome == null || step.outcome.getRedis().hasNext()
+                        ? 0
+                        : step.outcome.getRedis().getElementsCount();
                 step.run.outcomeBytes += bytes;
                 hold(step.run, bytes + (long) ELEMENT_OVERHEAD_BYTES * elements);
                 window.readsCompleted(step.isRead() ? 1 : 0, bytes);

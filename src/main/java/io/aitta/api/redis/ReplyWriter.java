@@ -63,21 +63,32 @@ final class ReplyWriter {
             case ERROR -> error(value.getText().toStringUtf8());
             case INTEGER -> integer(value.getInteger());
             case BULK -> bulk(value.getText());
-            case ARRAY -> array(value.getElementsCount());
-            case MAP -> map(value.getElementsCount() / 2);
-            case SET -> count(protocol < 3 ? '*' : '~', value.getElementsCount());
-            case PAIRS -> pairs(value.getElementsCount() / 2);
-            case NESTED_MAP -> count(protocol < 3 ? '*' : '%', value.getElementsCount() / 2);
+            case ARRAY, MAP, SET, PAIRS, NESTED_MAP -> {
+                aggregate(value.getKind(), value.getElementsCount());
+                elements(value);
+            }
             case DOUBLE -> number(',', value.getText());
             case BIG_NUMBER -> number('(', value.getText());
             case BOOLEAN -> bool(value.getInteger() != 0);
             case VERBATIM ->
                 text(protocol < 3 ? '$' : '=', value.getText().substring(protocol < 3 ? "txt:".length() : 0));
-            case UNRECOGNIZED -> {
-                error("ERR the reply is from a node of a newer release");
-                return;
-            }
+            case UNRECOGNIZED -> error("ERR the reply is from a node of a newer release");
         }
+    }
+
+    /** Starts a reply that has elements. Write those next. */
+    void aggregate(RedisReply.Kind kind, int elements) {
+        switch (kind) {
+            case MAP -> map(elements / 2);
+            case SET -> count(protocol < 3 ? '*' : '~', elements);
+            case PAIRS -> array(protocol < 3 ? elements : elements / 2);
+            case NESTED_MAP -> count(protocol < 3 ? '*' : '%', elements / 2);
+            default -> array(elements);
+        }
+    }
+
+    /** Writes the elements of an aggregate, or of one part of it. */
+    void elements(RedisReply value) {
         boolean nestsPairs = value.getKind() == (protocol < 3 ? RedisReply.Kind.NESTED_MAP : RedisReply.Kind.PAIRS);
         for (int i = 0; i < value.getElementsCount(); i++) {
             if (nestsPairs && i % 2 == 0) {
@@ -169,19 +180,6 @@ final class ReplyWriter {
         } else {
             count('%', pairs);
         }
-    }
-
-    /** Starts a list of pairs in a fixed order. Write each with {@link #pair} next. */
-    void pairs(int pairs) {
-        count('*', protocol < 3 ? 2L * pairs : pairs);
-    }
-
-    void pair(ByteString first, ByteString second) {
-        if (protocol >= 3) {
-            array(2);
-        }
-        bulk(first);
-        bulk(second);
     }
 
     private void line(char kind, String text) {

@@ -9,6 +9,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.ValueTypes;
 import io.aitta.kv.redis.Glob;
+import io.aitta.kv.redis.ScanOptions;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.proto.v1.CountResponse;
 import io.aitta.storage.rocksdb.ReplicaStore.Row;
@@ -88,7 +89,8 @@ final class ScanCommands {
                             : from.movedTo(
                                     walk.cursor().slots().firstBucket(),
                                     walk.cursor().after());
-                    return ScanOptions.reply(request.services.cursors().keep(scope, next), found);
+                    return Reply.value(
+                            ScanOptions.reply(request.services.cursors().keep(scope, next), found));
                 });
     }
 

@@ -43,7 +43,7 @@ final class ElementScan {
 
     private ElementScan(Invocation call, boolean isHash) {
         this.call = call;
-        cursor = call.atLeast(2, 0, "ERR invalid cursor");
+        cursor = ScanOptions.cursor(call, 2);
         options = ScanOptions.read(call, 3, true);
         if (options.namesOnly() && !isHash) {
             throw RedisException.syntax();
@@ -104,6 +104,6 @@ final class ElementScan {
     }
 
     private RedisReply reply(long next) {
-        return Replies.array(Replies.bulk(Long.toString(next)), Replies.bulks(found));
+        return ScanOptions.reply(next, found);
     }
 }

@@ -1,6 +1,8 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
+import io.aitta.proto.record.v1.RedisReply;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -11,8 +13,8 @@ import java.util.Optional;
  * @param type only keys of this type; empty for all types
  * @param namesOnly whether to leave out the values of fields
  */
-record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, boolean namesOnly) {
-    static ScanOptions read(Arguments request, int position, boolean ofElements) {
+public record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, boolean namesOnly) {
+    public static ScanOptions read(Arguments request, int position, boolean ofElements) {
         Optional<Glob> pattern = Optional.empty();
         Optional<String> type = Optional.empty();
         long count = 0;
@@ -43,11 +45,19 @@ record ScanOptions(Optional<Glob> pattern, long count, Optional<String> type, bo
         return new ScanOptions(pattern, count, type, namesOnly);
     }
 
-    long count(long otherwise) {
+    public long count(long otherwise) {
         return count == 0 ? otherwise : count;
     }
 
-    boolean matches(ByteString name) {
+    public boolean matches(ByteString name) {
         return pattern.isEmpty() || pattern.get().matches(name.toByteArray());
+    }
+
+    public static long cursor(Arguments request, int position) {
+        return request.atLeast(position, 0, "ERR invalid cursor");
+    }
+
+    public static RedisReply reply(long next, List<ByteString> found) {
+        return Replies.array(Replies.bulk(Long.toString(next)), Replies.bulks(found));
     }
 }

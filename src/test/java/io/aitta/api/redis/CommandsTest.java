@@ -413,7 +413,7 @@ class CommandsTest {
         assertThat(client.call(keys.toArray(String[]::new))).isEqualTo(rejection + "ask for fewer keys");
         keys.remove(1);
         assertThat(client.call(keys.toArray(String[]::new))).asList().hasSize(tooMany - 1);
-        String ofHashes = rejection + "use HSCAN, or ask for fewer fields";
+        String ofHashes = rejection + "scan the collection, or ask for fewer elements";
         assertThat(client.call(fields.toArray(String[]::new))).isEqualTo(ofHashes);
         assertThat(client.call("HGETALL", "h")).isEqualTo(ofHashes);
         assertThat(client.call("HVALS", "h")).isEqualTo(ofHashes);

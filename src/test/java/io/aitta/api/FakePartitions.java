@@ -173,12 +173,24 @@ public final class FakePartitions implements PartitionAccess {
     }
 
     /** One partition, with a log entry for each operation. */
+    /** These partitions know no topology. Each owns all slots, and would reject an operation that expects fewer. */
+    private static byte[] withoutSlots(byte[] operation) {
+        try {
+            return Operation.parseFrom(operation).toBuilder()
+                    .clearSlots()
+                    .build()
+                    .toByteArray();
+        } catch (InvalidProtocolBufferException e) {
+            throw new AssertionError(e);
+        }
+    }
+
     private final class State {
         private final MemoryState stored = new MemoryState();
         private long index;
 
         synchronized WriteReply.Done apply(byte[] operation) {
-            var outcomes = stored.apply(nowMillis(), List.of(operation));
+            var outcomes = stored.apply(nowMillis(), List.of(withoutSlots(operation)));
             return new WriteReply.Done(outcomes.get(0).toByteArray(), ++index);
         }
 

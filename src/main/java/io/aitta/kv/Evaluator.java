@@ -63,7 +63,7 @@ public final class Evaluator {
     private final SlotRange slots;
     private long timestampMillis;
     private long revision;
-    private boolean mayHoldHashes;
+    private boolean mayHoldCollections;
 
     private Optional<String> growthRejection = Optional.empty();
     private boolean wasSlow;
@@ -86,7 +86,7 @@ public final class Evaluator {
         sessions = new SessionTable(store, slots, applied.getSessionFloorMillis(), limits);
         timestampMillis = applied.getTimestampMillis();
         revision = applied.getRevision();
-        mayHoldHashes = applied.getMayHoldCollections();
+        mayHoldCollections = applied.getMayHoldCollections();
     }
 
     /**
@@ -155,7 +155,7 @@ public final class Evaluator {
     private final class Batch {
         private final long maxBytes;
         private final MeteredRows rows = new MeteredRows(rowsWithPending(), slots);
-        private final KeySpace keys = new KeySpace(rows, slots, timestampMillis, revision, mayHoldHashes);
+        private final KeySpace keys = new KeySpace(rows, slots, timestampMillis, revision, mayHoldCollections);
         private final OperationExecutor executor = new OperationExecutor(keys);
         private final Effects.Builder effects = Effects.newBuilder();
         private final List<byte[]> outcomes = new ArrayList<>();
@@ -253,7 +253,7 @@ public final class Evaluator {
         Result finish() {
             wasSlow = rows.wasSlow();
             revision = keys.revision();
-            mayHoldHashes = keys.mayHoldHashes();
+            mayHoldCollections = keys.mayHoldCollections();
             pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes));
             effects.setTimestampMillis(timestampMillis)
                     .setRevision(revision)

@@ -42,7 +42,7 @@ public final class KeySpace {
     private final List<Publication> published = new ArrayList<>(0);
 
     private long revision;
-    private boolean mayHoldHashes;
+    private boolean mayHoldCollections;
     private boolean isReadOnly;
 
     /** Whether the current operation has written. */
@@ -58,13 +58,13 @@ public final class KeySpace {
 
     private Optional<StoredValue> cachedRow;
 
-    /** @param mayHoldHashes false only if there is no hash. A set then need not read the value that it replaces */
-    KeySpace(MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldHashes) {
+    /** @param mayHoldCollections false only if there is none. A set then need not read the value that it replaces */
+    KeySpace(MeteredRows rows, SlotRange slots, long timestampMillis, long revision, boolean mayHoldCollections) {
         this.rows = rows;
         this.slots = slots;
         this.timestampMillis = timestampMillis;
         this.revision = revision;
-        this.mayHoldHashes = mayHoldHashes;
+        this.mayHoldCollections = mayHoldCollections;
     }
 
     /** A view for a read on any replica, with the same limits. Writing to it is a bug. */
@@ -190,7 +190,7 @@ public final class KeySpace {
     public void put(ByteString key, ByteString value, long expiresAtMillis, String event) {
         var change =
                 change(Change.Kind.SET, key).setEvent(event).setValue(value).setExpiresAtMillis(expiresAtMillis);
-        if (mayHoldHashes || expiresAtMillis != 0) {
+        if (mayHoldCollections || expiresAtMillis != 0) {
             row(key).ifPresent(old -> dropFields(old, replaceExpiry(old, change)));
         }
         add(change);
@@ -199,7 +199,7 @@ public final class KeySpace {
     /** Completes and logs a change of {@link Elements}. */
     void putCollection(Change.Builder change) {
         row(change.getKey()).ifPresent(old -> replaceExpiry(old, change));
-        mayHoldHashes = true;
+        mayHoldCollections = true;
         add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));
     }
 
@@ -255,7 +255,7 @@ public final class KeySpace {
     /** Deletes all keys of a span that is not empty. Their entries may stay in the expiry index until they are due. */
     public void deleteRange(KeySpan span) {
         var change = change(Change.Kind.RANGE_DELETED, span.from()).setTo(span.to());
-        add(RangeDeletion.plan(change, slots, rows).setDropsAllFields(mayHoldHashes));
+        add(RangeDeletion.plan(change, slots, rows).setDropsAllFields(mayHoldCollections));
     }
 
     /** At most {@code limit} entries of the expiry index that are due, the earliest first; fewer if keys are long. */
@@ -382,7 +382,7 @@ public final class KeySpace {
         return revision;
     }
 
-    boolean mayHoldHashes() {
-        return mayHoldHashes;
+    boolean mayHoldCollections() {
+        return mayHoldCollections;
     }
 }

@@ -69,7 +69,7 @@ final class CommandPlanner {
         return new CommandPlanner(request, command, request.from(1)).plan();
     }
 
-    private Plan plan() {
+    Plan plan() {
         return collect(steps());
     }
 

@@ -63,7 +63,7 @@ final class ScriptCommands {
 
     private static Plan evaluate(Request request, RedisCommand command) {
         var script = command.getScript().toBuilder().setCallerMayWrite(has(request, Role.READ_WRITE));
-        return new CommandPlanner(request, command.toBuilder().setScript(script).build()).plan(Reply::value);
+        return new CommandPlanner(request, command.toBuilder().setScript(script).build()).plan();
     }
 
     private static boolean has(Request request, Role role) {

@@ -202,7 +202,6 @@
       <groupId>redis.clients</groupId>
       <artifactId>jedis</artifactId>
       <version>${jedis.version}</version>
-      <scope>test</scope>
       <exclusions>
         <exclusion><groupId>redis.clients.authentication</groupId><artifactId>redis-authx-core</artifactId></exclusion>
       </exclusions>

@@ -9,7 +9,10 @@ const PAGE = 50;
 /** To see more, search by prefix. */
 const MAX_KEYS = 1000;
 
-const shown = (one) => (one.fields > 0 ? `a hash with ${count(one.fields)} fields` : visible(one.value));
+const isString = (one) => one.type === 'string';
+const shown = (one, separator) => (isString(one) ? [one.value] : (one.elements ?? [])).map((text) => visible(text)).join(separator);
+const isPartial = (one) => one.fields > (one.elements ?? []).length;
+const length = (one) => `${count(one.fields)} ${Number(one.fields) === 1 ? 'element' : 'elements'}`;
 
 export class KeyBrowser {
   constructor() {
@@ -21,8 +24,9 @@ export class KeyBrowser {
       byId('keys-list'),
       [
         { label: 'Key', head: true, wide: true, of: (one) => this.#button(one) },
-        { label: 'Value', wide: true, of: (one) => el('code', { class: 'cut' }, shown(one) + (one.shortened ? '…' : '')) },
-        { label: 'Size', number: true, of: (one) => bytes(one.value_size) },
+        { label: 'Value', wide: true, of: (one) => el('code', { class: 'cut' }, shown(one, ', ') + (one.shortened || isPartial(one) ? '…' : '')) },
+        { label: 'Type', of: (one) => one.type },
+        { label: 'Size', number: true, of: (one) => (isString(one) ? bytes(one.value_size) : length(one)) },
         { label: 'Expires', number: true, of: (one) => (one.remaining_millis === undefined ? 'never' : `in ${span(one.remaining_millis)}`) },
       ],
       { caption: 'Keys', keyOf: (one) => one.key, empty: 'No keys with this prefix.' },
@@ -95,11 +99,12 @@ export class KeyBrowser {
       facts([
         ['Table', this.query.table],
         ['Version', one.version],
-        ['Size', `${count(one.value_size)} bytes`],
+        ['Type', one.type],
+        ['Size', isString(one) ? `${count(one.value_size)} bytes` : length(one)],
         ['Expires', one.remaining_millis === undefined ? 'never' : `in ${span(one.remaining_millis)}`],
       ]),
-      el('h3', {}, 'Value'),
-      el('pre', {}, shown(one)),
+      el('h3', {}, isPartial(one) ? 'First elements' : 'Value'),
+      el('pre', {}, shown(one, '\n')),
       ...cut,
     );
   }

@@ -7,6 +7,7 @@ import com.google.rpc.Code;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import com.google.rpc.Status;
+import io.aitta.kv.ValueTypes;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.RejectedOutcome;
@@ -14,6 +15,7 @@ import io.aitta.proto.v1.CallError;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ErrorsProto;
 import io.aitta.proto.v1.KeyError;
+import io.aitta.proto.v1.ValueType;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -120,8 +122,11 @@ public final class ApiException extends RuntimeException {
     }
 
     /** Returns the error for a value operation on a key that holds a hash. */
-    public static ApiException wrongType() {
-        return of(ErrorReason.WRONG_TYPE, "the key holds a hash, which only Redis clients can read");
+    public static ApiException wrongType(ValueType type) {
+        return of(
+                ErrorReason.WRONG_TYPE,
+                "the key holds a " + ValueTypes.name(type)
+                        + "; read it with a Redis command, for example through 'aitta redis'");
     }
 
     /** Returns the error for an operation that may or may not have happened. */

@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.node.config.LimitSettings;
+import io.aitta.proto.record.v1.TableSettings;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
@@ -310,6 +312,18 @@ public final class RoutingTable {
         public int maxValueBytes(int nodesLimit) {
             int own = table.getOptions().getMaxValueBytes();
             return own == 0 || Integer.compareUnsigned(own, nodesLimit) > 0 ? nodesLimit : own;
+        }
+
+        /** What a replica needs to know to run a Redis command. */
+        public TableSettings redisSettings(LimitSettings limits) {
+            return TableSettings.newBuilder()
+                    .setDefaultTimeToLiveMillis(defaultTimeToLiveMillis())
+                    .setMaxKeyBytes(limits.keyBytes())
+                    .setMaxValueBytes(maxValueBytes(limits.valueBytes()))
+                    .setMaxNameBytes(limits.valueBytes())
+                    .setSharded(isSharded())
+                    .setIsDefault(name().equals("default"))
+                    .build();
         }
     }
 }

@@ -144,6 +144,8 @@ final class Cli implements AutoCloseable {
             // Allow the familiar -Dkey=value syntax. This is safe because serve takes no keys or values as operands.
             serve.setPosixClusteredShortOptionsAllowed(true);
         }
+        // The arguments of a Redis command, such as -inf, are not options.
+        Optional.ofNullable(root.getSubcommands().get("redis")).ifPresent(redis -> redis.setStopAtPositional(true));
         root.registerConverter(Path.class, Cli::path);
         root.registerConverter(Duration.class, Durations::parsePositive);
         eachCommand(root, this::prepare);

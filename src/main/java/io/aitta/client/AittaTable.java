@@ -18,6 +18,7 @@ import io.aitta.proto.v1.MultiDeleteResponse;
 import io.aitta.proto.v1.MultiSetRequest;
 import io.aitta.proto.v1.MultiSetResponse;
 import io.aitta.proto.v1.PersistRequest;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.SetFieldsRequest;
 import io.aitta.proto.v1.SetResponse;
 import io.aitta.proto.v1.TimeToLiveRequest;
@@ -300,6 +301,32 @@ public final class AittaTable {
                 transaction.anyKey(),
                 request,
                 reply -> Results.transaction(request, reply));
+    }
+
+    // ---- Redis commands
+
+    /**
+     * Runs a Redis data command, such as HGETALL, XADD or EVAL. A write is applied exactly once, and is never {@link
+     * Acknowledgement#FAST}. A read has this view's consistency; a large reply is fetched in parts, each with its own
+     * deadline and point in time. A blocking command makes one attempt. In a sharded table, all keys need one slot.
+     *
+     * <pre>{@code
+     * table.execute("RPUSH", "jobs", "a", "b").await();
+     * for (var job : table.execute("LRANGE", "jobs", "0", "-1").await().getElementsList()) {
+     *     System.out.println(job.getText().toStringUtf8());
+     * }
+     * }</pre>
+     *
+     * @return fails with {@link AittaException.Rejected} if the reply is an error. As in Redis, a script that raises an
+     *     error keeps the writes that it has made before
+     */
+    public AittaFuture<RedisReply> execute(List<ByteString> command) {
+        return RedisCall.run(inSession(), command);
+    }
+
+    /** See {@link #execute(List)}. */
+    public AittaFuture<RedisReply> execute(String... command) {
+        return execute(Stream.of(command).map(AittaTable::utf8).toList());
     }
 
     // ---- ranges

@@ -4,7 +4,10 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.Event;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
 import java.time.Instant;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -18,6 +21,9 @@ import java.util.Optional;
  * @param to with {@link Kind#RANGE_DELETED} the first key after the range; empty if the range has no end
  * @param slots with {@link Kind#RANGE_DELETED} the slots in which the range was removed, else the key's own. Each
  *     partition reports its part of a removal: see {@link #affects}
+ * @param type with {@link Kind#FIELDS_CHANGED} the type of the collection
+ * @param command with {@link Kind#FIELDS_CHANGED} what was done, as Redis names its keyspace event, such as {@code lpush}
+ * @param fields with {@link Kind#FIELDS_CHANGED} the changed elements: see {@link Event#getFieldsList}
  * @param timestamp the time of the change, by the clock of the partition's primary
  * @param partition the partition of the key (zero-based)
  * @param index the log index of the change in its partition
@@ -30,6 +36,9 @@ public record Change(
         Optional<Instant> expiresAt,
         ByteString to,
         SlotRange slots,
+        ValueType type,
+        String command,
+        List<HashField> fields,
         Instant timestamp,
         int partition,
         long index) {
@@ -44,7 +53,7 @@ public record Change(
         EXPIRY_CHANGED,
         /** All keys of a range were removed from some slots. */
         RANGE_DELETED,
-        /** Fields of a Redis hash were set or removed. The event does not list them. */
+        /** A hash, list, set, sorted set or stream was created or changed. */
         FIELDS_CHANGED,
         /** A kind that this release of the client does not know. */
         OTHER
@@ -80,6 +89,9 @@ public record Change(
                         : Optional.empty(),
                 event.getTo(),
                 slotsOf(event),
+                event.getType(),
+                event.getCommand(),
+                event.getFieldsList(),
                 Instant.ofEpochMilli(event.getTimestampMillis()),
                 event.getPartition(),
                 event.getIndex());

@@ -74,6 +74,7 @@ final class Results {
                 .map(entry -> new ScanEntry(
                         entry.getKey(),
                         value(entry.getValue(), entry.getVersion(), entry.getRemainingMillis()),
+                        entry.getType(),
                         entry.getFields()))
                 .toList();
         return new ScanPage(entries, reply.getCursor());

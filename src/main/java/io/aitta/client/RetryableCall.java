@@ -6,6 +6,7 @@ import com.google.protobuf.Message;
 import io.aitta.client.Router.Place;
 import io.aitta.client.transport.KvMethod;
 import io.aitta.common.SlotMap;
+import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.RequestHeader;
 import io.aitta.proto.v1.ResponseHeader;
 import io.grpc.MethodDescriptor;
@@ -73,8 +74,9 @@ abstract class RetryableCall<Q, R, T> {
             this.ticket = isFast ? null : scope.sessions().begin();
             this.consistency = null;
         } else {
-            this.idempotency = IdempotencyLevel.NO_SIDE_EFFECTS;
-            this.ticket = null;
+            boolean mayWrite = method == KvGrpc.getExecuteMethod();
+            this.idempotency = mayWrite ? IdempotencyLevel.IDEMPOTENT : IdempotencyLevel.NO_SIDE_EFFECTS;
+            this.ticket = mayWrite ? scope.sessions().begin() : null;
             this.consistency = scope.calls().effective(scope.table(), scope.consistency());
             // Skip default values, because setField uses reflection and is slow.
             if (!consistency.equals(Consistency.TABLE_DEFAULT)) {

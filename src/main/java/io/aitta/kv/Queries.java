@@ -5,10 +5,10 @@ import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
-import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import java.util.Optional;
 
 /** Serves reads on any replica. A Redis command runs as on the primary, but over a read-only view. */

@@ -17,7 +17,7 @@ import java.util.function.Predicate;
  */
 public final class SetValue {
     private static final ByteString INDEX = ByteString.copyFromUtf8("i");
-    private static final ByteString MEMBER = ByteString.copyFromUtf8("m");
+    static final ByteString MEMBER = ByteString.copyFromUtf8("m");
 
     private final Elements rows;
 

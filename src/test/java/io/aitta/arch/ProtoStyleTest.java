@@ -37,12 +37,13 @@ class ProtoStyleTest {
             HttpProto.getDescriptor(),
             OptionsProto.getDescriptor());
 
-    /** Services and responses keep the short names that the methods share. Error reasons are sent by name. */
+    /** Services and responses keep the short names that the methods share. Error reasons are sent by name, and the kinds of Redis replies have RESP's names. */
     private static final String RULES =
             """
             {"version": "v2", "breaking": {"use": ["FILE"]}, "lint": {"use": ["STANDARD"], "except": ["SERVICE_SUFFIX",
               "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME", "RPC_REQUEST_RESPONSE_UNIQUE"],
-              "ignore_only": {"ENUM_VALUE_PREFIX": ["aitta/v1/errors.proto"]}}}
+              "ignore_only": {"ENUM_VALUE_PREFIX": ["aitta/v1/errors.proto", "aitta/v1/redis.proto"],
+                              "ENUM_ZERO_VALUE_SUFFIX": ["aitta/v1/redis.proto"]}}}
             """;
 
     /**

@@ -4,9 +4,9 @@ import com.google.protobuf.ByteString;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.RedisCommand;
-import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.TableSettings;
+import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 
 /** Makes Redis commands as the Redis port sends them to a partition. */

@@ -3,7 +3,7 @@ package io.aitta.kv;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.RedisCommand;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,6 +4,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.ApiException;
 import io.aitta.api.TextSanitizer;
+import io.aitta.api.keys.RedisCalls;
 import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.Authorizer;
@@ -11,6 +12,7 @@ import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Quotas;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ExecuteRequest;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpHeader;
@@ -85,6 +87,9 @@ final class GrpcAuthorizer {
 
     /** The number of keys, compares and operations in a request; 1 if it has none. */
     private static int keys(Message request) {
+        if (request instanceof ExecuteRequest command) {
+            return Math.max(1, RedisCalls.keyCount(command));
+        }
         int keys = 0;
         for (FieldDescriptor field : request.getDescriptorForType().getFields()) {
             keys += field.isRepeated() ? request.getRepeatedFieldCount(field) : 0;

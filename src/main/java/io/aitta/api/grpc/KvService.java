@@ -6,6 +6,7 @@ import io.aitta.api.keys.BatchService;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.PartitionRequest;
 import io.aitta.api.keys.Reads;
+import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.api.keys.Transactions;
 import io.aitta.api.keys.Writes;
@@ -23,6 +24,8 @@ import io.aitta.proto.v1.DeleteRangeRequest;
 import io.aitta.proto.v1.DeleteRangeResponse;
 import io.aitta.proto.v1.DeleteRequest;
 import io.aitta.proto.v1.DeleteResponse;
+import io.aitta.proto.v1.ExecuteRequest;
+import io.aitta.proto.v1.ExecuteResponse;
 import io.aitta.proto.v1.ExistsRequest;
 import io.aitta.proto.v1.ExistsResponse;
 import io.aitta.proto.v1.ExpireRequest;
@@ -75,6 +78,7 @@ record KvService(
         Writes writes,
         Transactions transactions,
         BatchService batches,
+        RedisCalls redis,
         ScanService scans,
         RangeService ranges,
         WatchService watches,
@@ -89,11 +93,12 @@ record KvService(
         var writes = new Writes(routing, validator);
         var transactions = new Transactions(routing, validator);
         var batches = new BatchService(partitions, routing, validator, clock);
+        var redis = new RedisCalls(partitions, routing, validator);
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator);
-        return call ->
-                new KvService(partitions, reads, writes, transactions, batches, scans, ranges, watches, clock, call);
+        return call -> new KvService(
+                partitions, reads, writes, transactions, batches, redis, scans, ranges, watches, clock, call);
     }
 
     /**
@@ -113,7 +118,7 @@ record KvService(
             case EXPIRE -> Optional.of(writes.expire(request.getExpire()));
             case PERSIST -> Optional.of(writes.persist(request.getPersist()));
             case TRANSACTION -> Optional.of(transactions.transaction(request.getTransaction()));
-            case MULTI_GET, MULTI_SET, MULTI_DELETE, SCAN_PAGE, DELETE_RANGE, FLUSH, COUNT, REQUEST_NOT_SET ->
+            case MULTI_GET, MULTI_SET, MULTI_DELETE, SCAN_PAGE, DELETE_RANGE, FLUSH, COUNT, EXECUTE, REQUEST_NOT_SET ->
                 Optional.empty();
         };
     }
@@ -186,6 +191,11 @@ record KvService(
     @Override
     public CompletionStage<TransactionResponse> transaction(TransactionRequest request) {
         return transactions.transaction(request).send(partitions, call);
+    }
+
+    @Override
+    public CompletionStage<ExecuteResponse> execute(ExecuteRequest request) {
+        return redis.execute(request, call);
     }
 
     @Override

@@ -89,7 +89,7 @@ final class PipelineCalls {
 
     private static int reads(PipelineCall request) {
         return switch (request.getRequestCase()) {
-            case GET, SCAN_PAGE -> 1;
+            case GET, SCAN_PAGE, EXECUTE -> 1;
             case MULTI_GET -> request.getMultiGet().getKeysCount();
             default -> 0;
         };

@@ -4,9 +4,11 @@ import com.google.api.AnnotationsProto;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
+import io.aitta.api.keys.RedisCalls;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Role;
 import io.aitta.proto.v1.Access;
+import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.OptionsProto;
 import io.grpc.health.v1.HealthProto;
 
@@ -62,6 +64,8 @@ final class RpcPermission {
             caller.requireKnown();
         } else if (table == null) {
             caller.requireEverywhere(needed());
+        } else if (request instanceof ExecuteRequest command && RedisCalls.mayWrite(command)) {
+            caller.require(Role.READ_WRITE, tableOf(request));
         } else {
             caller.require(needed(), tableOf(request));
         }

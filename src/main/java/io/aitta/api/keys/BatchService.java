@@ -289,7 +289,7 @@ public record BatchService(
         private KeyRead found(Value value) {
             if (value.isCollection()) {
                 return KeyRead.newBuilder()
-                        .setError(ApiException.wrongType().toKeyError())
+                        .setError(ApiException.wrongType(value.type()).toKeyError())
                         .build();
             }
             if (bytes.addAndGet(value.bytes().length) > maxBytes) {

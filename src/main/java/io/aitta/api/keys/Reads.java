@@ -76,7 +76,7 @@ public record Reads(Routing routing, RequestValidator checks, ExpiryClock expiry
         var response = GetResponse.newBuilder().setHeader(header);
         found.ifPresent(value -> {
             if (value.isCollection()) {
-                throw ApiException.wrongType();
+                throw ApiException.wrongType(value.type());
             }
             response.setFound(true)
                     .setValue(UnsafeByteOperations.unsafeWrap(value.bytes()))

@@ -4,7 +4,7 @@ import io.aitta.kv.redis.Blocking;
 import io.aitta.kv.redis.DataCommand;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;

@@ -4,7 +4,7 @@ import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.ScanOptions;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 

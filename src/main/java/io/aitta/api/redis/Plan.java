@@ -1,8 +1,8 @@
 package io.aitta.api.redis;
 
 import io.aitta.api.Broadcaster;
-import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;

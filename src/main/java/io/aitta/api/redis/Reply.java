@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;

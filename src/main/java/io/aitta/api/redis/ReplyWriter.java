@@ -2,7 +2,7 @@ package io.aitta.api.redis;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 

@@ -96,15 +96,7 @@ final class Request extends Arguments {
     }
 
     TableSettings tableSettings() {
-        var limits = services.limits();
-        return TableSettings.newBuilder()
-                .setDefaultTimeToLiveMillis(table().defaultTimeToLiveMillis())
-                .setMaxKeyBytes(limits.keyBytes())
-                .setMaxValueBytes(table().maxValueBytes(limits.valueBytes()))
-                .setMaxNameBytes(limits.valueBytes())
-                .setSharded(table().isSharded())
-                .setIsDefault(client.table.equals(Client.DEFAULT_TABLE))
-                .build();
+        return table().redisSettings(services.limits());
     }
 
     /** The slot of an atomic request. Throws CROSSSLOT if the table does not allow them together. */

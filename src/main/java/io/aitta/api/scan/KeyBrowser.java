@@ -4,18 +4,25 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
+import io.aitta.api.keys.RedisCalls;
+import io.aitta.api.keys.RequestValidator;
+import io.aitta.kv.Element;
+import io.aitta.kv.ValueTypes;
+import io.aitta.kv.redis.DumpCommands;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.BrowsedKey;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.KeyRange;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.ScanEntry;
 import io.aitta.proto.v1.ScanRequest;
 import io.aitta.proto.v1.ScanResponse;
 import java.util.Base64;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -25,18 +32,21 @@ import java.util.concurrent.CompletionStage;
 public final class KeyBrowser {
     private static final int MAX_KEYS = 100;
     private static final int VALUE_BYTES = 128;
+    private static final int MAX_ELEMENTS = 5;
     private static final int KEY_BYTES = 32 << 10;
 
     private final ScanService scans;
+    private final RedisCalls redis;
 
     public KeyBrowser(PartitionAccess partitions, Routing routing, LimitSettings limits) {
+        this.redis = new RedisCalls(partitions, routing, new RequestValidator(limits));
         this.scans = new ScanService(partitions, routing, limits);
     }
 
     /** @throws ApiException if the request is invalid */
     public CompletionStage<BrowseKeysResponse> browseKeys(BrowseKeysRequest request, Call call) {
         try {
-            return scans.scanPage(scan(request), call).thenApply(KeyBrowser::shown);
+            return scans.scanPage(scan(request), call).thenCompose(page -> shown(page, request.getTable(), call));
         } catch (ApiException rejected) {
             // The request's field is named "after", not "cursor", so the error must name that.
             throw rejected.reason() == ErrorReason.BAD_CURSOR ? badAfter() : rejected;
@@ -73,13 +83,37 @@ public final class KeyBrowser {
         }
     }
 
-    private static BrowseKeysResponse shown(ScanResponse page) {
+    private CompletionStage<BrowseKeysResponse> shown(ScanResponse page, String table, Call call) {
         var keys = BrowseKeysResponse.newBuilder()
                 .setNext(Base64.getUrlEncoder()
                         .withoutPadding()
                         .encodeToString(page.getCursor().toByteArray()));
-        page.getEntriesList().forEach(entry -> keys.addKeys(shown(entry)));
-        return keys.build();
+        // One collection at a time, because elements may be large.
+        CompletionStage<?> read = CompletableFuture.completedFuture(null);
+        for (ScanEntry entry : page.getEntriesList()) {
+            var key = keys.addKeysBuilder().mergeFrom(shown(entry));
+            if (entry.getFields() > 0) {
+                var request = ExecuteRequest.newBuilder()
+                        .setTable(table)
+                        .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
+                        .addAllArguments(Element.of("DUMPPART", entry.getKey(), key.getType(), "", MAX_ELEMENTS)
+                                .items())
+                        .build();
+                read = read.thenCompose(previous -> redis.execute(request, call))
+                        .thenAccept(part -> DumpCommands.elementsOf(part.getReply()).stream()
+                                .limit(key.getFields())
+                                .forEach(element -> key.addElements(shown(element))));
+            }
+        }
+        return read.thenApply(all -> keys.build());
+    }
+
+    private static String shown(Element element) {
+        var line = element.items().stream()
+                .reduce((left, right) ->
+                        left.concat(ByteString.copyFromUtf8(" ")).concat(right))
+                .orElseThrow();
+        return KeyText.write(line, VALUE_BYTES) + (line.size() > VALUE_BYTES ? "…" : "");
     }
 
     private static BrowsedKey shown(ScanEntry entry) {
@@ -89,6 +123,7 @@ public final class KeyBrowser {
                 .setValueSize(entry.getValue().size())
                 .setShortened(entry.getValue().size() > VALUE_BYTES)
                 .setVersion(entry.getVersion())
+                .setType(ValueTypes.name(entry.getType()))
                 .setFields(entry.getFields());
         if (entry.hasRemainingMillis()) {
             key.setRemainingMillis(entry.getRemainingMillis());

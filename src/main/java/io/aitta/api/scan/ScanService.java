@@ -1,5 +1,6 @@
 package io.aitta.api.scan;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
@@ -8,6 +9,7 @@ import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.ReadFreshness;
+import io.aitta.kv.ValueTypes;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.ScanEntry;
@@ -118,9 +120,14 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
         private ScanEntry entry(Row row) {
             var entry = ScanEntry.newBuilder()
                     .setKey(row.key())
-                    .setValue(UnsafeByteOperations.unsafeWrap(row.value().bytes()))
+                    .setValue(
+                            row.value().isCollection()
+                                    ? ByteString.EMPTY
+                                    : UnsafeByteOperations.unsafeWrap(
+                                            row.value().bytes()))
+                    .setType(row.value().type())
                     .setVersion(row.value().version())
-                    .setFields(row.value().fields());
+                    .setFields(ValueTypes.length(row.value()));
             expiryClock.remainingMillis(row.value().expiresAtMillis()).ifPresent(entry::setRemainingMillis);
             return entry.build();
         }

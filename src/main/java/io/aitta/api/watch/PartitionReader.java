@@ -44,8 +44,7 @@ final class PartitionReader {
 
     private static final int RECORD_ROWS = 8_192;
     /**
-     * The maximum size of the hash fields in one event, because one request restores them. A larger field gets its own
-     * event.
+     * The maximum size of a collection's rows in one event. A larger row gets its own event.
      */
     private static final int FIELDS_BYTES = 64 << 10;
 
@@ -162,7 +161,7 @@ final class PartitionReader {
                 .filter(entry -> entry.changes().hasSplit())
                 .forEach(entry -> end.putSplits(entry.changes().getSplit().getChild(), entry.index()));
         if (!entries.isEmpty()) {
-            for (var response : WatchEvents.responses(partition.partition(), entries)) {
+            for (var response : WatchEvents.responses(partition.partition(), entries, true)) {
                 add(response.getEventsList());
             }
         }
@@ -263,6 +262,9 @@ final class PartitionReader {
                 .setKey(row.key())
                 .setValue(UnsafeByteOperations.unsafeWrap(row.value().bytes()))
                 .setVersion(row.value().version());
+        if (row.value().isCollection()) {
+            event.setType(row.value().type());
+        }
         if (row.value().expiresAtMillis() != 0) {
             event.setExpiresAtMillis(row.value().expiresAtMillis());
         }

@@ -1,5 +1,7 @@
 package io.aitta.api.watch;
 
+import io.aitta.kv.ElementCodec;
+import io.aitta.kv.KeySpace;
 import io.aitta.partition.replica.ChangeLog.Changed;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.StoredChanges;
@@ -17,6 +19,11 @@ final class WatchEvents {
 
     /** Responses with all of these changes and without tokens; at least one. */
     static List<WatchResponse> responses(int partition, List<Changed> entries) {
+        return responses(partition, entries, false);
+    }
+
+    /** @param asStored whether collections appear as their rows and metadata, for a backup, instead of as elements */
+    static List<WatchResponse> responses(int partition, List<Changed> entries, boolean asStored) {
         var responses = new ArrayList<WatchResponse>();
         var response = WatchResponse.newBuilder();
         long bytes = 0;
@@ -28,7 +35,7 @@ final class WatchEvents {
                     response.clear();
                     bytes = 0;
                 }
-                response.addEvents(event(partition, entry.index(), entry.changes(), change));
+                response.addEvents(event(partition, entry.index(), entry.changes(), change, asStored));
                 bytes += size;
             }
         }
@@ -36,7 +43,7 @@ final class WatchEvents {
         return responses;
     }
 
-    private static Event event(int partition, long index, StoredChanges entry, Change change) {
+    private static Event event(int partition, long index, StoredChanges entry, Change change, boolean asStored) {
         var event = Event.newBuilder()
                 .setKind(kind(change.getKind()))
                 .setKey(change.getKey())
@@ -51,7 +58,19 @@ final class WatchEvents {
         if (change.getExpiresAtMillis() != 0) {
             event.setExpiresAtMillis(change.getExpiresAtMillis());
         }
-        return event.addAllFields(change.getFieldsList()).build();
+        if (change.getKind() != Change.Kind.FIELDS_CHANGED) {
+            return event.build();
+        }
+        event.setType(change.getType());
+        if (asStored) {
+            return event.addAllDeletedRanges(change.getDeletedRangesList())
+                    .addAllFields(change.getFieldsList())
+                    .build();
+        }
+        return event.clearValue()
+                .setCommand(change.getEvent().equals(KeySpace.SILENT) ? "" : change.getEvent())
+                .addAllFields(ElementCodec.changedElements(change))
+                .build();
     }
 
     private static Event.Kind kind(Change.Kind kind) {

@@ -1,7 +1,9 @@
 package io.aitta.cli.command;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.protobuf.ByteString;
+import io.aitta.cli.text.Json;
 import io.aitta.cli.text.Text;
 import io.aitta.client.VersionedValue;
 import java.util.Base64;
@@ -68,6 +70,13 @@ public final class Values {
             json.put("value", Base64.getEncoder().encodeToString(value.toByteArray()))
                     .put("encoding", "base64");
         }
+    }
+
+    /** A JSON string, or an object with value and encoding for what is not UTF-8. */
+    public static JsonNode json(ByteString value) {
+        var json = Json.object();
+        put(json, value, false);
+        return value.isValidUtf8() ? json.get("value") : json;
     }
 
     /** Adds a value, its version, and its remaining time to live if it expires. */

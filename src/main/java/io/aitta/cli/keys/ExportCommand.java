@@ -34,6 +34,8 @@ import picocli.CommandLine.Option;
             "A row has the fields key, key_encoding, value, encoding and remaining_millis. Keys and "
                     + "values that are not UTF-8 are in base64. Each partition is exported from a snapshot, one "
                     + "partition after the other. Keys that exist all the time are exported exactly once.",
+            "A collection has one or more rows with its type, the offset of the row's first element, and an array "
+                    + "of elements as the value. Collections are read as they are now, not from the snapshot.",
             "FILE.progress records the progress, and --resume continues from there after an "
                     + "interruption. A FILE without FILE.progress is complete."
         },
@@ -111,7 +113,11 @@ final class ExportCommand extends CliCommand {
         progress.start();
         var last = new AtomicReference<>(new ExportProgress(0, 0));
         var export = new TableExport(
-                cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor), format, file, now -> {
+                cursor -> table.scanPage(range, ScanOptions.DEFAULT.relaxed(), cursor),
+                command -> table.execute(command).await(),
+                format,
+                file,
+                now -> {
                     last.set(now);
                     // Redrawing the progress would erase rows that go to the same terminal.
                     if (!transfer.isPipe() || !io().terminal()) {

@@ -35,6 +35,7 @@ public final class KeyCommands {
             ExpireCommand.class,
             PersistCommand.class,
             TtlCommand.class,
+            RedisCliCommand.class,
             LockCommand.class);
 
     public static final List<Class<?>> BATCHES_AND_RANGES = List.of(

@@ -17,6 +17,8 @@ import io.aitta.client.KeyRange;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanOptions;
 import io.aitta.client.ScanPage;
+import io.aitta.kv.ValueTypes;
+import io.aitta.proto.v1.ValueType;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -41,7 +43,7 @@ final class RangeCommands {
             JSON: a line for each key: {"key","value","encoding","version","remaining_millis"};
                   without value and encoding with --keys-only;
                   a key that is not UTF-8 is in base64, with "key_encoding":"base64";
-                  a hash of a Redis client has "fields", the number of its fields, and no value;
+                  a collection has "type" and "fields", the number of its elements, and no value;
                   after a page {"cursor"}, null at the end
             """,
             footer = {
@@ -151,8 +153,8 @@ final class RangeCommands {
             }
             if (keysOnly) {
                 printLine(entry.key());
-            } else if (entry.fields() > 0) {
-                printLine(entry.key(), "\t(a hash, fields: " + entry.fields() + ")");
+            } else if (entry.type() != ValueType.VALUE_TYPE_STRING) {
+                printLine(entry.key(), "\t(a " + ValueTypes.name(entry.type()) + ", elements: " + entry.fields() + ")");
             } else {
                 printLine(entry.key(), "\t", Values.encode(entry.value().bytes(), hex));
             }
@@ -162,12 +164,12 @@ final class RangeCommands {
             var json = Json.object();
             Values.putKey(json, "key", entry.key());
             Values.put(json, entry.value(), hex);
-            if (keysOnly || entry.fields() > 0) {
+            if (keysOnly || entry.type() != ValueType.VALUE_TYPE_STRING) {
                 json.remove("value");
                 json.remove("encoding");
             }
             if (entry.fields() > 0) {
-                json.put("fields", entry.fields());
+                json.put("type", ValueTypes.name(entry.type())).put("fields", entry.fields());
             }
             return json;
         }

@@ -14,10 +14,12 @@ import io.aitta.client.AittaException;
 import io.aitta.client.Change;
 import io.aitta.client.ChangeFeed;
 import io.aitta.client.WatchTarget;
+import io.aitta.kv.ValueTypes;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -29,7 +31,8 @@ import picocli.CommandLine.Parameters;
             "Prints the changes of a table as they happen, until Ctrl-C.",
             "Each change is printed at least once, and those of one key in their order, even if nodes "
                     + "fail. A line has the kind (set, delete, expired, expiry_changed, range_deleted, "
-                    + "fields_changed), the key, the version and, after a set, the value, with tabs between them.",
+                    + "fields_changed), the key, the version and, after a set, the value, with tabs between them. "
+                    + "For a collection, the command and the changed elements take the place of the value.",
             "At the end a token is printed on stderr. --from-token continues there, and may repeat a few "
                     + "changes. A token that is too old is rejected, and the error has the oldest one that works. "
                     + "Tokens of another cluster are rejected, even if this one was restored from its backup."
@@ -37,7 +40,8 @@ import picocli.CommandLine.Parameters;
         footerHeading =
                 """
         JSON: a line for each change: {"kind","key","key_encoding","value","encoding","version","expires_at_millis",
-          "to","first_slot","last_slot","timestamp_millis","partition","index","token"}, those that apply
+          "to","first_slot","last_slot","timestamp_millis","partition","index","token"}, those that apply;
+          a collection also has "type", "command" and "fields":[[name, value or null]]
         """,
         footer = {
             "  aitta watch                              all of the table",
@@ -119,6 +123,14 @@ final class WatchCommand extends CliCommand {
             printJson(json(change, after));
             return;
         }
+        if (change.kind() == Change.Kind.FIELDS_CHANGED) {
+            printLine(
+                    word(change) + "\t",
+                    change.key(),
+                    "\t" + change.version() + "\t" + change.command(),
+                    elements(change));
+            return;
+        }
         boolean hasValue = change.kind() == Change.Kind.SET;
         printLine(
                 word(change) + "\t",
@@ -127,11 +139,27 @@ final class WatchCommand extends CliCommand {
                 hasValue ? change.value() : ByteString.EMPTY);
     }
 
+    private static ByteString elements(Change change) {
+        return change.fields().stream()
+                .flatMap(field -> Stream.of(field.getName(), field.getValue()))
+                .filter(item -> !item.isEmpty())
+                .map(Values.utf8(" ")::concat)
+                .reduce(ByteString.EMPTY, ByteString::concat);
+    }
+
     private static ObjectNode json(Change change, ByteString after) {
         ObjectNode json = Json.object().put("kind", word(change));
         Values.putKey(json, "key", change.key());
         if (change.kind() == Change.Kind.SET) {
             Values.put(json, change.value(), false);
+        }
+        if (change.kind() == Change.Kind.FIELDS_CHANGED) {
+            var fields = json.put("type", ValueTypes.name(change.type()))
+                    .put("command", change.command())
+                    .putArray("fields");
+            change.fields().forEach(field -> fields.addArray()
+                    .add(Values.json(field.getName()))
+                    .add(field.hasValue() ? Values.json(field.getValue()) : null));
         }
         json.put("version", change.version());
         change.expiresAt().ifPresent(at -> json.put("expires_at_millis", at.toEpochMilli()));

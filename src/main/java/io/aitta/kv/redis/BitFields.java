@@ -3,7 +3,7 @@ package io.aitta.kv.redis;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.List;

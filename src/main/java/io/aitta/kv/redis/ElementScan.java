@@ -9,7 +9,7 @@ import io.aitta.kv.Rejected;
 import io.aitta.kv.Scores;
 import io.aitta.kv.SortedSetValue;
 import io.aitta.kv.SortedSetValue.Entry;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Collections;

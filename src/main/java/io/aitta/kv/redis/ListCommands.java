@@ -15,7 +15,7 @@ import io.aitta.kv.Rejected;
 import io.aitta.kv.Window;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Definition;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;

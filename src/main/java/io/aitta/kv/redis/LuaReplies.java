@@ -7,9 +7,9 @@ import io.aitta.common.SizeLimits;
 import io.aitta.lua.Limits;
 import io.aitta.lua.LuaStack;
 import io.aitta.lua.LuaStack.Type;
-import io.aitta.proto.record.v1.RedisReply;
-import io.aitta.proto.record.v1.RedisReply.Kind;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply.Kind;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 

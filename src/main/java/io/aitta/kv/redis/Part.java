@@ -1,7 +1,7 @@
 package io.aitta.kv.redis;
 
 import com.google.protobuf.ByteString;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.function.Supplier;
 
 /** One part of a reply that may be large. The Redis port fetches the next part with its cursor, and merges them. */

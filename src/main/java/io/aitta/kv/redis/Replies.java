@@ -3,9 +3,9 @@ package io.aitta.kv.redis;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Scores;
-import io.aitta.proto.record.v1.RedisReply;
-import io.aitta.proto.record.v1.RedisReply.Kind;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply.Kind;
 import java.util.List;
 import java.util.Optional;
 

@@ -4,8 +4,8 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpace;
 import io.aitta.proto.record.v1.RedisCommand;
-import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.Script;
+import io.aitta.proto.v1.RedisReply;
 import java.util.List;
 import java.util.Set;
 

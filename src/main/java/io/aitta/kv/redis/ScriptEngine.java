@@ -10,7 +10,7 @@ import io.aitta.lua.LuaStack;
 import io.aitta.lua.LuaStack.Type;
 import io.aitta.lua.Sandbox;
 import io.aitta.proto.record.v1.RedisCommand;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayDeque;
 import java.util.Locale;
 import java.util.Map;

@@ -5,7 +5,7 @@ import io.aitta.common.KeyHash;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.ValueTypes;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Optional;
 import java.util.function.Predicate;

@@ -11,7 +11,7 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.SetValue;
 import io.aitta.kv.redis.DataCommand.Action;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

@@ -13,7 +13,7 @@ import io.aitta.kv.SortedSetValue.Entry;
 import io.aitta.kv.ValueTypes;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Definition;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
 import java.util.Arrays;

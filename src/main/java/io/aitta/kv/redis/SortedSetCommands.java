@@ -10,7 +10,7 @@ import io.aitta.kv.Rejected;
 import io.aitta.kv.SortedSetValue;
 import io.aitta.kv.SortedSetValue.Entry;
 import io.aitta.kv.redis.DataCommand.Action;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

@@ -11,7 +11,7 @@ import io.aitta.kv.Elements;
 import io.aitta.kv.SortedSetValue;
 import io.aitta.kv.Window;
 import io.aitta.kv.redis.DataCommand.Action;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ValueType;
 import java.util.Objects;
 import java.util.function.Supplier;

@@ -9,8 +9,8 @@ import io.aitta.kv.redis.Streams.Budget;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
-import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.StreamDelivery;
+import io.aitta.proto.v1.RedisReply;
 import java.util.Optional;
 
 /** A call of XCLAIM or XAUTOCLAIM, which give the idle pending entries of a group to another consumer. */

@@ -7,7 +7,7 @@ import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.stream.ConsumerGroup;
 import io.aitta.kv.stream.ConsumerGroup.Member;
 import io.aitta.kv.stream.StreamValue;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.Locale;
 import java.util.Optional;
 

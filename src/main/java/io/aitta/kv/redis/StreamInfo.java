@@ -11,7 +11,7 @@ import io.aitta.kv.stream.ConsumerGroup.Member;
 import io.aitta.kv.stream.IdIndex;
 import io.aitta.kv.stream.StreamId;
 import io.aitta.kv.stream.StreamValue;
-import io.aitta.proto.record.v1.RedisReply;
+import io.aitta.proto.v1.RedisReply;
 import java.util.function.BiFunction;
 
 /** A call of XINFO. */

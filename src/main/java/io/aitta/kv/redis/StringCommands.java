@@ -12,8 +12,8 @@ import io.aitta.kv.Rejected;
 import io.aitta.kv.Strings;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.redis.DataCommand.Split;
-import io.aitta.proto.record.v1.RedisReply;
 import io.aitta.proto.record.v1.StoredValue;
+import io.aitta.proto.v1.RedisReply;
 import java.util.Optional;
 import java.util.OptionalLong;
 

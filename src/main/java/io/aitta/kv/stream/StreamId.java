@@ -19,6 +19,13 @@ public record StreamId(long millis, long sequence) implements Comparable<StreamI
                         Elements.numberAt(bytes, at + Long.BYTES, Long.BYTES));
     }
 
+    /** The inverse of {@link #toString}. Throws {@link IllegalArgumentException}. */
+    public static StreamId of(String text) {
+        int dash = Math.max(0, text.indexOf('-'));
+        return new StreamId(
+                Long.parseUnsignedLong(text.substring(0, dash)), Long.parseUnsignedLong(text.substring(dash + 1)));
+    }
+
     /** Bytes that sort as ids do. */
     public ByteString encode() {
         return Elements.bigEndian(millis, Long.BYTES).concat(Elements.bigEndian(sequence, Long.BYTES));

@@ -118,7 +118,7 @@ public interface ReplicaStore {
          * @param wanted keys for which this is false are skipped
          * @param maxRows at least 1
          * @param maxBytes approximate maximum size of keys and values; at least one row is returned, however large
-         * @param keysOnly leaves the values' bytes empty
+         * @param keysOnly leaves the bytes of strings empty
          * @param nowMillis keys that expired at or before this time are skipped
          */
         Page scan(

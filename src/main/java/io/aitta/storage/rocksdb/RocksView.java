@@ -8,7 +8,6 @@ import io.aitta.kv.RowLayout;
 import io.aitta.kv.Selection;
 import io.aitta.kv.SlotRanges;
 import io.aitta.kv.Value;
-import io.aitta.kv.ValueTypes;
 import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.SnapshotRow;
 import io.aitta.proto.record.v1.StoredField;
@@ -115,13 +114,8 @@ final class RocksView implements ReplicaStore.View {
 
     private static Value value(byte[] row, boolean keysOnly) {
         var stored = Rows.parse(StoredValue.parser(), row);
-        return keysOnly
-                ? new Value(
-                        NO_BYTES,
-                        stored.getVersion(),
-                        stored.getExpiresAtMillis(),
-                        stored.getFields(),
-                        ValueTypes.of(stored))
+        return keysOnly && stored.getFields() == 0
+                ? new Value(NO_BYTES, stored.getVersion(), stored.getExpiresAtMillis())
                 : Value.of(stored);
     }
 

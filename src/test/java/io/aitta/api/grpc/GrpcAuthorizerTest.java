@@ -158,6 +158,7 @@ class GrpcAuthorizerTest {
 
     @Test
     void a_token_of_another_table_is_rejected_on_every_method_not_listed_as_open_to_all() {
+        var before = open.partitions.contents();
         for (var method : methods().toList()) {
             String name = name(method);
             if (FOR_EVERYONE.contains(name) || name.equals(PIPELINE)) {
@@ -169,7 +170,7 @@ class GrpcAuthorizerTest {
                 assertThat(respond(method, OF_ANOTHER_TABLE)).as(name).isEqualTo("PERMISSION_DENIED PERMISSION_DENIED");
             }
         }
-        assertThat(open.partitions.contents()).isEmpty();
+        assertThat(open.partitions.contents()).isEqualTo(before);
     }
 
     @Test
@@ -185,6 +186,25 @@ class GrpcAuthorizerTest {
                     .matches(outcome -> outcome.equals("PERMISSION_DENIED") != reads);
             assertThat(inSession(call(request), WRITER)).as(request.getName()).isNotEqualTo("PERMISSION_DENIED");
         }
+    }
+
+    @Test
+    void a_redis_command_needs_the_role_for_what_it_does() throws Exception {
+        assertThat(inSession(redis("LLEN"), READER)).isNotEqualTo("PERMISSION_DENIED");
+        assertThat(inSession(redis("LLEN"), OF_ANOTHER_TABLE)).isEqualTo("PERMISSION_DENIED");
+        assertThat(inSession(redis("EVAL_RO"), READER)).isNotEqualTo("PERMISSION_DENIED");
+        assertThat(inSession(redis("EVAL"), READER)).isEqualTo("PERMISSION_DENIED");
+        assertThat(inSession(redis("LPOP"), READER)).isEqualTo("PERMISSION_DENIED");
+    }
+
+    private static PipelineRequest redis(String command) {
+        var request = PipelineRequest.newBuilder();
+        request.addCallsBuilder()
+                .setId(1)
+                .getExecuteBuilder()
+                .setTable("default")
+                .addArguments(ByteString.copyFromUtf8(command));
+        return request.build();
     }
 
     @Test

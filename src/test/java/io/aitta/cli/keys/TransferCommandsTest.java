@@ -80,8 +80,9 @@ class TransferCommandsTest extends SingleNodeFixture {
     void aPrefixIsExportedAsCsvWithQuotesWhereTheyAreNeeded() {
         assertThat(shell.run("export", "-", "--format", "csv", "--prefix", "quoted")
                         .out())
-                .isEqualTo("key,key_encoding,value,encoding,remaining_millis\n"
-                        + "\"quoted,\"\"key\"\"\",\"utf-8\",\"two\nlines, \"\"here\"\"\r\n\",\"utf-8\",\"\"\n");
+                .isEqualTo(
+                        "key,key_encoding,value,encoding,remaining_millis,type,offset\n"
+                                + "\"quoted,\"\"key\"\"\",\"utf-8\",\"two\nlines, \"\"here\"\"\r\n\",\"utf-8\",\"\",\"string\",\"0\"\n");
     }
 
     @Test

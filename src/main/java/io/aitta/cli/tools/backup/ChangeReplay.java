@@ -9,19 +9,20 @@ import io.aitta.proto.v1.Event;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.rocksdb.Options;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
 
 /**
- * Computes the rows of a partition from a full backup and later incremental ones. If there are changes, it uses a
+ * Computes the rows of a partition from a full backup and later incremental ones. For changes and collections it uses a
  * temporary database on the local disk, and so needs little memory. Not thread-safe.
  *
  * @param slots those of the partition. Files from before a split have the events of others too
  * @param untilMillis later changes are left out; in Unix milliseconds
  */
 record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis) {
-    /** Receives the rows of a partition: the elements of a collection come before its key. */
+    /** Receives SET for a string, and for a collection EXPIRY_CHANGED followed by FIELDS_CHANGED for its rows. */
     @FunctionalInterface
     interface Rows {
         void row(Event row) throws IOException;
@@ -29,20 +30,37 @@ record ChangeReplay(BackupDirectory directory, SlotRange slots, long untilMillis
 
     /** @param scratch a directory for the temporary database. It must not exist yet. The caller deletes it */
     void run(List<Link> links, Path scratch, Rows rows) throws IOException {
-        if (links.size() == 1) {
-            read(links.get(0), rows);
+        boolean isFull = links.size() == 1;
+        if (isFull && !readStrings(links.get(0), rows)) {
             return;
         }
         RocksDB.loadLibrary();
         try (var options = new Options().setCreateIfMissing(true);
                 var database = new ReplayedRows(RocksDB.open(options, scratch.toString()))) {
             for (Link link : links) {
-                read(link, event -> apply(database, link, event));
+                read(link, event -> {
+                    if (!isFull || event.getKind() != Event.Kind.KIND_SET) {
+                        apply(database, link, event);
+                    }
+                });
             }
             database.forEach(rows);
         } catch (RocksDBException e) {
             throw new IOException("'" + scratch + "': " + e.getMessage(), e);
         }
+    }
+
+    /** Returns whether a full backup has collections too. Their rows precede the event that tells their type. */
+    private boolean readStrings(Link link, Rows rows) throws IOException {
+        var hasCollections = new AtomicBoolean();
+        read(link, event -> {
+            if (event.getKind() == Event.Kind.KIND_SET) {
+                rows.row(event);
+            } else {
+                hasCollections.set(true);
+            }
+        });
+        return hasCollections.get();
     }
 
     private void read(Link link, Rows events) throws IOException {

@@ -1,27 +1,32 @@
 package io.aitta.cli.tools.backup;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import io.aitta.kv.FieldKey;
+import io.aitta.kv.Elements;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.v1.Event;
 import java.io.IOException;
+import org.rocksdb.ReadOptions;
 import org.rocksdb.RocksDB;
 import org.rocksdb.RocksDBException;
+import org.rocksdb.Slice;
 import org.rocksdb.WriteOptions;
 
 /**
- * The rows of one partition in a temporary database, while changes are applied to them. Each field of a hash has a row
- * (see {@link FieldKey}). After these comes a row for each key, with its last event. Not thread-safe.
+ * The rows of one partition in a temporary database, while changes are applied to them. Each key has a row with its last
+ * event. For a collection, that event's {@code index} is an id under which its element rows are stored. So removing
+ * a key only abandons them. Not thread-safe.
  */
 final class ReplayedRows implements AutoCloseable {
-    private static final ByteString FIELD = ByteString.copyFrom(new byte[] {0});
-    private static final ByteString KEY = ByteString.copyFrom(new byte[] {1});
-    private static final ByteString END = ByteString.copyFrom(new byte[] {2});
+    /** The id under which the keys are stored. */
+    private static final long KEYS = 0;
+
+    private interface Visitor {
+        void visit(ByteString name, byte[] row) throws RocksDBException, IOException;
+    }
 
     private final RocksDB database;
     private final WriteOptions unlogged = new WriteOptions().setDisableWAL(true);
-    private boolean hasFields;
+    private long lastId = KEYS;
 
     /** @param database an empty database, which {@link #close} closes */
     ReplayedRows(RocksDB database) {
@@ -29,97 +34,92 @@ final class ReplayedRows implements AutoCloseable {
     }
 
     void set(Event event) throws RocksDBException {
-        removeFields(event.getKey());
-        put(event);
+        database.put(unlogged, row(KEYS, event.getKey()), event.toByteArray());
     }
 
     void remove(ByteString key) throws RocksDBException {
-        removeFields(key);
-        database.delete(unlogged, row(KEY, key));
+        database.delete(unlogged, row(KEYS, key));
     }
 
-    /** Removes the fields of a hash one by one. Removing them as a range would slow down every later read. */
-    private void removeFields(ByteString key) throws RocksDBException {
-        if (hasFields) {
-            var prefix = FieldKey.prefixOf(key);
-            try (var fields = database.newIterator()) {
-                for (fields.seek(row(FIELD, prefix));
-                        fields.isValid() && ByteString.copyFrom(fields.key()).startsWith(FIELD.concat(prefix));
-                        fields.next()) {
-                    database.delete(unlogged, fields.key());
-                }
-                fields.status();
-            }
+    /**
+     * Changes the expiry time of a key. In a full backup, this event also has a collection's type and metadata.
+     *
+     * @return false if the key does not exist
+     */
+    boolean expire(Event event) throws RocksDBException, IOException {
+        var before = find(event.getKey());
+        if (before != null) {
+            set(before.toBuilder()
+                    .clearExpiresAtMillis()
+                    .mergeFrom(event)
+                    .setKind(before.getKind())
+                    .setIndex(before.getIndex())
+                    .build());
         }
+        return before != null;
     }
 
-    /** Changes the expiry time of a key. Returns false if the key does not exist. */
-    boolean expire(Event event) throws RocksDBException, InvalidProtocolBufferException {
-        byte[] before = database.get(row(KEY, event.getKey()));
-        if (before == null) {
-            return false;
+    void changeFields(Event event) throws RocksDBException, IOException {
+        var before = find(event.getKey());
+        long id = before == null || before.getKind() == Event.Kind.KIND_SET ? ++lastId : before.getIndex();
+        for (var range : event.getDeletedRangesList()) {
+            database.deleteRange(unlogged, row(id, range.getFrom()), row(id, range.getTo()));
         }
-        var row = Event.parseFrom(before).toBuilder()
-                .setVersion(event.getVersion())
-                .clearExpiresAtMillis();
-        if (event.hasExpiresAtMillis()) {
-            row.setExpiresAtMillis(event.getExpiresAtMillis());
-        }
-        put(row.build());
-        return true;
-    }
-
-    void changeFields(Event event) throws RocksDBException {
-        hasFields = true;
         for (var field : event.getFieldsList()) {
-            byte[] row = row(FIELD, new FieldKey(event.getKey(), field.getName()).row());
             if (field.hasValue()) {
-                database.put(unlogged, row, field.getValue().toByteArray());
+                database.put(
+                        unlogged, row(id, field.getName()), field.getValue().toByteArray());
             } else {
-                database.delete(unlogged, row);
+                database.delete(unlogged, row(id, field.getName()));
             }
         }
-        // Store the hash's key as an EXPIRY_CHANGED event without fields, as a full backup does.
-        put(event.toBuilder()
+        set(event.toBuilder()
                 .setKind(Event.Kind.KIND_EXPIRY_CHANGED)
+                .setIndex(id)
                 .clearFields()
+                .clearDeletedRanges()
                 .build());
     }
 
     void removeRange(KeySpan span) throws RocksDBException {
-        database.deleteRange(
-                unlogged, row(KEY, span.from()), span.to().isEmpty() ? END.toByteArray() : row(KEY, span.to()));
-        database.deleteRange(
-                unlogged,
-                row(FIELD, FieldKey.boundOf(span.from())),
-                span.to().isEmpty() ? KEY.toByteArray() : row(FIELD, FieldKey.boundOf(span.to())));
+        database.deleteRange(unlogged, row(KEYS, span.from()), row(span.to().isEmpty() ? KEYS + 1 : KEYS, span.to()));
     }
 
     void forEach(ChangeReplay.Rows rows) throws RocksDBException, IOException {
-        try (var all = database.newIterator()) {
-            for (all.seekToFirst(); all.isValid(); all.next()) {
-                var row = ByteString.copyFrom(all.key());
-                if (row.startsWith(FIELD)) {
-                    var field = FieldKey.of(row.substring(1));
+        visit(KEYS, (key, row) -> {
+            var header = Event.parseFrom(row);
+            rows.row(header);
+            if (header.getKind() != Event.Kind.KIND_SET) {
+                visit(header.getIndex(), (name, value) -> {
                     var event = Event.newBuilder()
                             .setKind(Event.Kind.KIND_FIELDS_CHANGED)
-                            .setKey(field.key());
-                    event.addFieldsBuilder().setName(field.name()).setValue(ByteString.copyFrom(all.value()));
+                            .setKey(key);
+                    event.addFieldsBuilder().setName(name).setValue(ByteString.copyFrom(value));
                     rows.row(event.build());
-                } else {
-                    rows.row(Event.parseFrom(all.value()));
-                }
+                });
             }
-            all.status();
+        });
+    }
+
+    private void visit(long id, Visitor visitor) throws RocksDBException, IOException {
+        try (var end = new Slice(row(id + 1, ByteString.EMPTY));
+                var options = new ReadOptions().setIterateUpperBound(end);
+                var rows = database.newIterator(options)) {
+            for (rows.seek(row(id, ByteString.EMPTY)); rows.isValid(); rows.next()) {
+                visitor.visit(ByteString.copyFrom(rows.key()).substring(Long.BYTES), rows.value());
+            }
+            rows.status();
         }
     }
 
-    private void put(Event event) throws RocksDBException {
-        database.put(unlogged, row(KEY, event.getKey()), event.toByteArray());
+    /** Null if the key does not exist. */
+    private Event find(ByteString key) throws RocksDBException, IOException {
+        byte[] row = database.get(row(KEYS, key));
+        return row == null ? null : Event.parseFrom(row);
     }
 
-    private static byte[] row(ByteString kind, ByteString key) {
-        return kind.concat(key).toByteArray();
+    private static byte[] row(long id, ByteString name) {
+        return Elements.bigEndian(id, Long.BYTES).concat(name).toByteArray();
     }
 
     @Override

@@ -1,13 +1,13 @@
 package io.aitta.cli.tools.backup;
 
-import com.google.protobuf.ByteString;
 import io.aitta.cli.tools.backup.Manifest.TableBackup;
+import io.aitta.cli.tools.transfer.Row;
+import io.aitta.cli.tools.transfer.RowWriter;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException;
 import io.aitta.client.Consistency;
 import io.aitta.client.KeyRange;
 import io.aitta.client.ScanOptions;
-import io.aitta.client.SetOptions;
 import io.aitta.proto.v1.AdminGrpc;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.CreateTableRequest;
@@ -17,9 +17,7 @@ import io.aitta.proto.v1.NodeState;
 import io.aitta.proto.v1.Table;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
@@ -45,14 +43,8 @@ public interface RestoreTarget {
     /** Removes all keys. */
     void flush(String table);
 
-    /** @param timeToLive in milliseconds; empty if the key never expires */
-    CompletionStage<?> set(String table, ByteString key, ByteString value, OptionalLong timeToLive);
-
-    /** Sets fields of a hash. If the hash does not exist, it is created, and never expires. */
-    CompletionStage<?> setFields(String table, ByteString key, Map<ByteString, ByteString> fields);
-
-    /** @param timeToLiveMillis at least 1 */
-    CompletionStage<?> expireHash(String table, ByteString key, long timeToLiveMillis);
+    /** See {@link RowWriter#write(io.aitta.client.AittaTable, Row, boolean)}. */
+    CompletionStage<Boolean> write(String table, Row row);
 
     /**
      * A target backed by a client, which the caller must close.
@@ -127,21 +119,8 @@ public interface RestoreTarget {
         }
 
         @Override
-        public CompletionStage<?> set(String table, ByteString key, ByteString value, OptionalLong timeToLive) {
-            var options = timeToLive.isPresent()
-                    ? SetOptions.DEFAULT.expiringAfter(Duration.ofMillis(timeToLive.getAsLong()))
-                    : SetOptions.DEFAULT.neverExpiring();
-            return client.table(table).withDeadline(deadline).set(key, value, options);
-        }
-
-        @Override
-        public CompletionStage<?> setFields(String table, ByteString key, Map<ByteString, ByteString> fields) {
-            return client.table(table).withDeadline(deadline).setFields(key, fields);
-        }
-
-        @Override
-        public CompletionStage<?> expireHash(String table, ByteString key, long timeToLiveMillis) {
-            return client.table(table).withDeadline(deadline).expire(key, Duration.ofMillis(timeToLiveMillis));
+        public CompletionStage<Boolean> write(String table, Row row) {
+            return RowWriter.write(client.table(table).withDeadline(deadline), row, false);
         }
     }
 }

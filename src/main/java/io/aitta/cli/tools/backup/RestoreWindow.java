@@ -1,18 +1,18 @@
 package io.aitta.cli.tools.backup;
 
-import com.google.protobuf.ByteString;
+import io.aitta.cli.tools.transfer.Row;
+import io.aitta.cli.tools.transfer.RowSplitter;
 import io.aitta.cli.tools.transfer.WriteWindow;
+import io.aitta.kv.ElementCodec;
 import io.aitta.proto.v1.Event;
 import java.time.InstantSource;
-import java.util.LinkedHashMap;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Writes rows with bounded concurrency. Each key and each field occurs only once, so the order does not matter, and a
- * write with an unknown outcome can be retried. Only the expiry time of a hash must wait until all of its fields are
- * written. Not thread-safe.
+ * Writes keys with bounded concurrency. The stored rows of a collection are decoded, and written as elements, one part
+ * after the other. Every write is idempotent, so one with an unknown outcome can be retried. Not thread-safe.
  */
 final class RestoreWindow {
     private static final int MAX_ROWS = 2_048;
@@ -24,8 +24,11 @@ final class RestoreWindow {
     private long rows;
     private long bytes;
     private long expired;
-    /** Whether hash field writes may still be in flight. */
-    private boolean fieldsTaken;
+    /** The collection whose rows are arriving; null if there is none. */
+    private Event collection;
+
+    private ElementCodec codec;
+    private RowSplitter parts;
 
     /** @param clock the cluster's time */
     RestoreWindow(RestoreTarget target, InstantSource clock) {
@@ -45,54 +48,61 @@ final class RestoreWindow {
         return expired;
     }
 
-    void take(String table, Event row) {
-        boolean isOfFields = row.getKind() == Event.Kind.KIND_FIELDS_CHANGED;
-        if (fieldsTaken && !isOfFields) {
-            window.settle();
+    void take(String table, Event event) {
+        if (event.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
+            event.getFieldsList()
+                    .forEach(row -> codec.decode(row.getName(), row.getValue()).ifPresent(parts::add));
+            return;
         }
-        fieldsTaken = isOfFields;
-        long size = bytesOf(row);
-        window.add(size, () -> write(table, row), (written, failure) -> {
-            if (failure != null) {
-                throw failure;
-            }
-            rows += written && !isOfFields ? 1 : 0;
-            bytes += written ? size : 0;
-            expired += written ? 0 : 1;
-        });
+        endCollection();
+        if (event.getKind() == Event.Kind.KIND_SET) {
+            add(table, event, new Row(event.getKey(), event.getValue(), OptionalLong.empty()));
+        } else {
+            collection = event;
+            codec = new ElementCodec(event.getType());
+            parts = new RowSplitter(
+                    event.getKey(), event.getType(), OptionalLong.empty(), part -> add(table, event, part));
+        }
     }
 
     /** Waits until all rows are written. */
     void settle() {
+        endCollection();
         window.settle();
     }
 
-    private static long bytesOf(Event row) {
-        long bytes = row.getKey().size() + row.getValue().size();
-        for (var field : row.getFieldsList()) {
-            bytes += field.getName().size() + field.getValue().size();
+    private void endCollection() {
+        if (collection != null) {
+            codec.decodeMetadata(collection.getValue()).ifPresent(parts::add);
+            parts.flush();
+            collection = null;
         }
-        return bytes;
     }
 
-    /** Starts to write a row. The result is false if the row has expired. */
-    private CompletionStage<Boolean> write(String table, Event row) {
-        long left = row.hasExpiresAtMillis() ? row.getExpiresAtMillis() - clock.millis() : Long.MAX_VALUE;
-        CompletionStage<?> outcome = CompletableFuture.completedStage(null);
-        if (row.getKind() == Event.Kind.KIND_FIELDS_CHANGED) {
-            var fields = new LinkedHashMap<ByteString, ByteString>();
-            row.getFieldsList().forEach(field -> fields.put(field.getName(), field.getValue()));
-            outcome = target.setFields(table, row.getKey(), fields);
-        } else if (row.getKind() != Event.Kind.KIND_EXPIRY_CHANGED) {
-            if (left <= 0) {
-                return CompletableFuture.completedStage(false);
-            }
-            var timeToLive = row.hasExpiresAtMillis() ? OptionalLong.of(left) : OptionalLong.empty();
-            outcome = target.set(table, row.getKey(), row.getValue(), timeToLive);
-        } else if (row.hasExpiresAtMillis()) {
-            // The hash's fields are already written, so an expired hash gets a TTL of 1 ms to remove it.
-            outcome = target.expireHash(table, row.getKey(), Math.max(1, left));
+    private void add(String table, Event key, Row row) {
+        boolean isFirst = row.offset() == 0;
+        if (!isFirst) {
+            window.settle();
         }
-        return outcome.thenApply(done -> true);
+        window.add(row.bytes(), () -> write(table, key, row), (written, failure) -> {
+            if (failure != null) {
+                throw failure;
+            }
+            rows += isFirst && written ? 1 : 0;
+            bytes += written ? row.contentBytes() : 0;
+            expired += isFirst && !written ? 1 : 0;
+        });
+    }
+
+    /** Starts to write a row. The result is false if its key has expired. */
+    private CompletionStage<Boolean> write(String table, Event key, Row row) {
+        if (!key.hasExpiresAtMillis()) {
+            return target.write(table, row);
+        }
+        long left = key.getExpiresAtMillis() - clock.millis();
+        return left <= 0
+                ? CompletableFuture.completedStage(false)
+                : target.write(
+                        table, new Row(row.key(), row.type(), row.offset(), row.elements(), OptionalLong.of(left)));
     }
 }

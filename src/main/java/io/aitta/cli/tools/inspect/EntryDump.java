@@ -2,6 +2,7 @@ package io.aitta.cli.tools.inspect;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import io.aitta.kv.ValueTypes;
 import io.aitta.proto.record.v1.Change;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.raft.BinlogEvent;
@@ -88,7 +89,9 @@ public record EntryDump(String partition, long row, long index, long term, Strin
                         ? "persist " + key
                         : "expire " + key + " at " + Instant.ofEpochMilli(change.getExpiresAtMillis());
             case RANGE_DELETED -> "delete_range " + key + " to " + quoted(change.getTo());
-            case FIELDS_CHANGED -> "change " + change.getFieldsCount() + " fields of " + key;
+            case FIELDS_CHANGED ->
+                "change " + change.getFieldsCount() + " rows of the " + ValueTypes.name(change.getType()) + " " + key
+                        + (change.getDeletedRangesCount() == 0 ? "" : ", and delete ranges of its rows");
             case KIND_UNSPECIFIED, UNRECOGNIZED -> "remove a stale expiry of " + key;
         };
     }

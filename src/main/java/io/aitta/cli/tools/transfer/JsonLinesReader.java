@@ -55,6 +55,7 @@ final class JsonLinesReader implements RowReader {
 
     private static Row parse(String text) throws IOException {
         Map<String, String> fields = new HashMap<>();
+        boolean hasElements = false;
         try (JsonParser json = RowFormat.JSON_FACTORY.createParser(text)) {
             if (json.nextToken() != JsonToken.START_OBJECT) {
                 throw new Row.InvalidRowException("not a JSON object");
@@ -62,9 +63,14 @@ final class JsonLinesReader implements RowReader {
             while (json.nextToken() == JsonToken.FIELD_NAME) {
                 String name = json.currentName();
                 JsonToken token = json.nextToken();
+                if (name.equals(RowFormat.VALUE) && token == JsonToken.START_ARRAY) {
+                    fields.put(name, RowFormat.JSON.readTree(json).toString());
+                    hasElements = true;
+                    continue;
+                }
                 json.skipChildren();
                 if (RowFormat.COLUMNS.contains(name) && token != JsonToken.VALUE_NULL) {
-                    boolean right = name.equals(RowFormat.REMAINING)
+                    boolean right = name.equals(RowFormat.REMAINING) || name.equals(RowFormat.OFFSET)
                             ? token == JsonToken.VALUE_NUMBER_INT
                             : token == JsonToken.VALUE_STRING;
                     if (!right) {
@@ -79,7 +85,11 @@ final class JsonLinesReader implements RowReader {
         } catch (JsonProcessingException e) {
             throw new Row.InvalidRowException("not JSON: " + e.getOriginalMessage());
         }
-        return Row.of(fields::get);
+        var row = Row.of(fields::get);
+        if (hasElements && row.isString()) {
+            throw new Row.InvalidRowException("field value is of the wrong type");
+        }
+        return row;
     }
 
     @Override

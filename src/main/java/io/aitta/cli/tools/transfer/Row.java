@@ -1,24 +1,74 @@
 package io.aitta.cli.tools.transfer;
 
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.google.common.base.Strings;
 import com.google.protobuf.ByteString;
+import io.aitta.kv.Element;
+import io.aitta.kv.ValueTypes;
+import io.aitta.proto.v1.ValueType;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
+import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
- * A key with its value.
+ * A key with its string, or with a part of its collection.
  *
  * @param key at least one byte
+ * @param offset the number of elements in the key's earlier rows. The first row replaces the key
  * @param remainingMillis the remaining time to live, which must be positive; empty if it never expires
  */
-public record Row(ByteString key, ByteString value, OptionalLong remainingMillis) {
+public record Row(ByteString key, ValueType type, long offset, List<Element> elements, OptionalLong remainingMillis) {
     static final String UTF_8 = "utf-8";
     static final String BASE64 = "base64";
 
+    public Row(ByteString key, ByteString value, OptionalLong remainingMillis) {
+        this(key, ValueType.VALUE_TYPE_STRING, 0, List.of(new Element(List.of(value))), remainingMillis);
+    }
+
+    boolean isString() {
+        return type == ValueType.VALUE_TYPE_STRING;
+    }
+
+    /** The value of a string. */
+    public ByteString value() {
+        return elements.get(0).get(0);
+    }
+
+    /** The size of the key and the elements. */
+    public long contentBytes() {
+        return key.size() + items().mapToLong(ByteString::size).sum();
+    }
+
+    private Stream<ByteString> items() {
+        return elements.stream().flatMap(element -> element.items().stream());
+    }
+
+    /** The encoding of the value, or of all elements. */
+    String encoding() {
+        return items().allMatch(ByteString::isValidUtf8) ? UTF_8 : BASE64;
+    }
+
+    /** The value in a file. For a collection, it is a JSON array with an array for each element. */
+    String text() throws IOException {
+        if (isString()) {
+            return encode(value());
+        }
+        Function<ByteString, Object> encode =
+                encoding().equals(UTF_8) ? ByteString::toStringUtf8 : ByteString::toByteArray;
+        return RowFormat.JSON.writeValueAsString(elements.stream()
+                .map(element -> element.items().stream().map(encode).toList())
+                .toList());
+    }
+
     /** The approximate size of the row in memory. */
-    long bytes() {
-        return key.size() + value.size() + 64L;
+    public long bytes() {
+        return key.size() + elements.stream().mapToLong(Element::bytes).sum() + 48;
     }
 
     /** Returns the encoding of bytes in a text file: utf-8 if they are valid UTF-8, otherwise base64. */
@@ -49,8 +99,41 @@ public record Row(ByteString key, ByteString value, OptionalLong remainingMillis
         if (keyBytes.isEmpty()) {
             throw new InvalidRowException("the key is empty; a key has at least one byte");
         }
-        return new Row(
-                keyBytes, decode("value", value, RowFormat.ENCODING, field), millis(field.apply(RowFormat.REMAINING)));
+        var remaining = millis(field.apply(RowFormat.REMAINING));
+        String typeName = Strings.nullToEmpty(field.apply(RowFormat.TYPE));
+        var type = ValueTypes.named(typeName.isEmpty() ? "string" : typeName)
+                .orElseThrow(() -> new InvalidRowException("there is no type '" + typeName + "'"));
+        Function<String, ByteString> decode = text -> decode("value", text, RowFormat.ENCODING, field);
+        return type == ValueType.VALUE_TYPE_STRING
+                ? new Row(keyBytes, decode.apply(value), remaining)
+                : new Row(keyBytes, type, offset(field.apply(RowFormat.OFFSET)), elements(value, decode), remaining);
+    }
+
+    private static long offset(String text) {
+        if (text != null && !text.matches("\\d{0,18}")) {
+            throw new InvalidRowException("offset is a whole number from 0, not '" + text + "'");
+        }
+        return Strings.isNullOrEmpty(text) ? 0 : Long.parseLong(text);
+    }
+
+    private static List<Element> elements(String json, Function<String, ByteString> decode) {
+        try {
+            var array = RowFormat.JSON.readTree(json);
+            if (array.isArray()
+                    && array.valueStream()
+                            .allMatch(items ->
+                                    items.isArray() && items.valueStream().allMatch(JsonNode::isTextual))) {
+                return array.valueStream()
+                        .map(items -> new Element(items.valueStream()
+                                .map(JsonNode::asText)
+                                .map(decode)
+                                .toList()))
+                        .toList();
+            }
+            throw new InvalidRowException("the value of a collection is an array of arrays of strings");
+        } catch (JsonProcessingException e) {
+            throw new InvalidRowException("the value of a collection is not JSON: " + e.getOriginalMessage());
+        }
     }
 
     private static ByteString decode(String name, String text, String encodingName, UnaryOperator<String> field) {

@@ -3,9 +3,11 @@ package io.aitta.cli.tools.transfer;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.StreamWriteFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.csv.CsvFactory;
 import com.fasterxml.jackson.dataformat.csv.CsvGenerator;
 import com.fasterxml.jackson.dataformat.csv.CsvSchema;
+import io.aitta.kv.ValueTypes;
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -24,6 +26,7 @@ import java.util.Optional;
  * <pre>
  * {"key":"a","value":"1","encoding":"utf-8"}
  * {"key":"/w==","key_encoding":"base64","value":"","encoding":"utf-8","remaining_millis":60000}
+ * {"key":"h","type":"hash","offset":0,"value":[["name","Ann"],["age","41"]],"encoding":"utf-8"}
  * </pre>
  */
 public enum RowFormat {
@@ -42,8 +45,15 @@ public enum RowFormat {
                 if (!row.key().isValidUtf8()) {
                     json.writeStringField(KEY_ENCODING, Row.BASE64);
                 }
-                json.writeStringField(VALUE, Row.encode(row.value()));
-                json.writeStringField(ENCODING, Row.encodingOf(row.value()));
+                if (row.isString()) {
+                    json.writeStringField(VALUE, row.text());
+                } else {
+                    json.writeStringField(TYPE, ValueTypes.name(row.type()));
+                    json.writeNumberField(OFFSET, row.offset());
+                    json.writeFieldName(VALUE);
+                    json.writeRawValue(row.text());
+                }
+                json.writeStringField(ENCODING, row.encoding());
                 if (row.remainingMillis().isPresent()) {
                     json.writeNumberField(REMAINING, row.remainingMillis().getAsLong());
                 }
@@ -72,12 +82,14 @@ public enum RowFormat {
                 csv.writeStartArray();
                 csv.writeString(Row.encode(row.key()));
                 csv.writeString(Row.encodingOf(row.key()));
-                csv.writeString(Row.encode(row.value()));
-                csv.writeString(Row.encodingOf(row.value()));
+                csv.writeString(row.text());
+                csv.writeString(row.encoding());
                 csv.writeString(
                         row.remainingMillis().isPresent()
                                 ? Long.toString(row.remainingMillis().getAsLong())
                                 : "");
+                csv.writeString(ValueTypes.name(row.type()));
+                csv.writeString(Long.toString(row.offset()));
                 csv.writeEndArray();
             }
         }
@@ -93,7 +105,11 @@ public enum RowFormat {
     static final String VALUE = "value";
     static final String ENCODING = "encoding";
     static final String REMAINING = "remaining_millis";
-    static final List<String> COLUMNS = List.of(KEY, KEY_ENCODING, VALUE, ENCODING, REMAINING);
+    static final String TYPE = "type";
+    static final String OFFSET = "offset";
+    static final List<String> COLUMNS = List.of(KEY, KEY_ENCODING, VALUE, ENCODING, REMAINING, TYPE, OFFSET);
+
+    static final ObjectMapper JSON = new ObjectMapper();
 
     static final JsonFactory JSON_FACTORY = JsonFactory.builder()
             .configure(StreamWriteFeature.AUTO_CLOSE_TARGET, false)

@@ -1,15 +1,20 @@
 package io.aitta.cli.tools.transfer;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.TextFormat;
 import io.aitta.client.AittaException;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanPage;
+import io.aitta.kv.Element;
+import io.aitta.kv.ValueTypes;
+import io.aitta.kv.redis.DumpCommands;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.OptionalLong;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
@@ -34,7 +39,14 @@ public final class TableExport {
         CompletionStage<ScanPage> after(ByteString cursor);
     }
 
+    /** Runs a Redis command, and waits for its reply. */
+    @FunctionalInterface
+    public interface Commands {
+        RedisReply execute(List<ByteString> command);
+    }
+
     private final Pages pages;
+    private final Commands commands;
     private final RowFormat format;
     private final ExportFile file;
     private final Consumer<ExportProgress> listener;
@@ -42,13 +54,20 @@ public final class TableExport {
     private volatile boolean stopped;
 
     /** @param listener receives the progress after each page */
-    public TableExport(Pages pages, RowFormat format, ExportFile file, Consumer<ExportProgress> listener) {
-        this(pages, format, file, listener, SAVE_INTERVAL_NANOS);
+    public TableExport(
+            Pages pages, Commands commands, RowFormat format, ExportFile file, Consumer<ExportProgress> listener) {
+        this(pages, commands, format, file, listener, SAVE_INTERVAL_NANOS);
     }
 
     TableExport(
-            Pages pages, RowFormat format, ExportFile file, Consumer<ExportProgress> listener, long saveIntervalNanos) {
+            Pages pages,
+            Commands commands,
+            RowFormat format,
+            ExportFile file,
+            Consumer<ExportProgress> listener,
+            long saveIntervalNanos) {
         this.pages = pages;
+        this.commands = commands;
         this.format = format;
         this.file = file;
         this.listener = listener;
@@ -80,8 +99,7 @@ public final class TableExport {
             if (!page.isLast()) {
                 coming = pages.after(page.cursor());
             }
-            file.write(text(page));
-            rows += page.entries().size();
+            rows += write(page);
             cursor = page.cursor();
             listener.accept(new ExportProgress(rows, file.offset()));
             if (page.isLast()) {
@@ -117,17 +135,40 @@ public final class TableExport {
         }
     }
 
-    private byte[] text(ScanPage page) throws IOException {
-        var text = new ByteArrayOutputStream();
+    /** Returns the number of rows. */
+    private long write(ScanPage page) throws IOException {
+        var rows = new ArrayList<Row>();
+        long count = 0;
         for (ScanEntry entry : page.entries()) {
-            if (entry.fields() > 0) {
-                throw new IOException("the key '" + TextFormat.escapeBytes(entry.key())
-                        + "' holds a hash, which cannot be exported; 'aitta backup' also saves hashes");
+            var rest = entry.value().timeToLive().stream()
+                    .mapToLong(Duration::toMillis)
+                    .findAny();
+            if (entry.type() == ValueType.VALUE_TYPE_STRING) {
+                rows.add(new Row(entry.key(), entry.value().bytes(), rest));
+                continue;
             }
-            var value = entry.value();
-            var rest = value.timeToLive().map(Duration::toMillis).map(OptionalLong::of);
-            format.write(new Row(entry.key(), value.bytes(), rest.orElse(OptionalLong.empty())), text);
+            var splitter = new RowSplitter(entry.key(), entry.type(), rest, rows::add);
+            var cursor = ByteString.EMPTY;
+            do {
+                var part = commands.execute(Element.of("DUMPPART", entry.key(), ValueTypes.name(entry.type()), cursor)
+                        .items());
+                cursor = part.getElements(0).getText();
+                DumpCommands.elementsOf(part).forEach(splitter::add);
+                count += drain(rows);
+            } while (!cursor.isEmpty());
+            splitter.flush();
         }
-        return text.toByteArray();
+        return count + drain(rows);
+    }
+
+    private int drain(List<Row> rows) throws IOException {
+        var text = new ByteArrayOutputStream();
+        for (Row row : rows) {
+            format.write(row, text);
+        }
+        file.write(text.toByteArray());
+        int count = rows.size();
+        rows.clear();
+        return count;
     }
 }

@@ -8,6 +8,7 @@ import io.aitta.common.ApiEnums;
 import io.aitta.kv.KeySpan;
 import io.aitta.proto.v1.Event;
 import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Instant;
@@ -40,11 +41,11 @@ class ReplayedRowsTest extends SingleNodeFixture {
     }
 
     @Test
-    void fieldsComeBeforeTheirKeyAndOnlyThoseThatWereLeft() throws Exception {
+    void fieldsFollowTheirKeyAndOnlyThoseThatWereLeft() throws Exception {
         rows.changeFields(fields("h", "a", "1", "b", "2"));
         rows.changeFields(fields("h", "a", null, "c", "3"));
         rows.set(event(Event.Kind.KIND_SET, "k").setValue(bytes("v")).build());
-        assertThat(told()).containsExactly("h.b=2", "h.c=3", "EXPIRY_CHANGED h", "SET k");
+        assertThat(told()).containsExactly("EXPIRY_CHANGED h", "h.b=2", "h.c=3", "SET k");
     }
 
     @Test
@@ -55,7 +56,7 @@ class ReplayedRowsTest extends SingleNodeFixture {
         rows.remove(bytes("a"));
         rows.set(event(Event.Kind.KIND_SET, "b").build());
         rows.removeRange(new KeySpan(bytes("c"), bytes("d")));
-        assertThat(told()).containsExactly("d.f=1", "SET b", "EXPIRY_CHANGED d");
+        assertThat(told()).containsExactly("SET b", "EXPIRY_CHANGED d", "d.f=1");
         rows.removeRange(KeySpan.ALL);
         assertThat(told()).isEmpty();
     }
@@ -116,7 +117,7 @@ class ReplayedRowsTest extends SingleNodeFixture {
 
     /** @param fields names, each followed by its value; a null value removes the field */
     private static Event fields(String key, String... fields) {
-        var event = event(Event.Kind.KIND_FIELDS_CHANGED, key);
+        var event = event(Event.Kind.KIND_FIELDS_CHANGED, key).setType(ValueType.VALUE_TYPE_HASH);
         for (int i = 0; i < fields.length; i += 2) {
             var field = HashField.newBuilder().setName(bytes(fields[i]));
             event.addFields(fields[i + 1] == null ? field : field.setValue(bytes(fields[i + 1])));

@@ -8,6 +8,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.ScanEntry;
 import io.aitta.client.ScanPage;
 import io.aitta.client.VersionedValue;
+import io.aitta.proto.v1.ValueType;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,7 +16,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
@@ -93,7 +93,7 @@ class TransferPropertyTest {
             }
             var entries = table.tailMap(cursor, cursor.isEmpty()).entrySet().stream()
                     .limit(3)
-                    .map(entry -> new ScanEntry(entry.getKey(), entry.getValue(), 0))
+                    .map(entry -> new ScanEntry(entry.getKey(), entry.getValue(), ValueType.VALUE_TYPE_STRING, 0))
                     .toList();
             boolean last =
                     entries.isEmpty() || entries.get(entries.size() - 1).key().equals(table.lastKey());
@@ -103,21 +103,10 @@ class TransferPropertyTest {
         };
     }
 
-    @Example
-    void aHashIsRejectedByTheNameOfItsKey() {
-        var hash = new ScanEntry(
-                ByteString.copyFromUtf8("h"), new VersionedValue(ByteString.EMPTY, 1, Optional.empty()), 2);
-        var page = new ScanPage(List.of(hash), ByteString.EMPTY);
-        assertThatThrownBy(() -> export(
-                        cursor -> CompletableFuture.completedFuture(page), RowFormat.JSONL, false, Long.MAX_VALUE))
-                .isInstanceOf(IOException.class)
-                .hasMessageContaining("the key 'h' holds a hash");
-    }
-
     private void export(TableExport.Pages pages, RowFormat format, boolean resume, long saveIntervalNanos)
             throws IOException {
         try (var out = resume ? ExportFile.resume(file, "all").orElseThrow() : ExportFile.begin(file, "all")) {
-            assertThat(new TableExport(pages, format, out, told -> {}, saveIntervalNanos).run())
+            assertThat(new TableExport(pages, null, format, out, told -> {}, saveIntervalNanos).run())
                     .isTrue();
         }
     }

@@ -1,0 +1,174 @@
+package io.aitta.api.keys;
+
+import com.google.common.base.Ascii;
+import com.google.protobuf.ByteString;
+import io.aitta.api.ApiException;
+import io.aitta.api.Call;
+import io.aitta.api.Routing;
+import io.aitta.api.Routing.Target;
+import io.aitta.api.RoutingTable.TableRoutes;
+import io.aitta.api.ScriptRegistry;
+import io.aitta.api.TextSanitizer;
+import io.aitta.kv.Operations;
+import io.aitta.kv.redis.DataCommand;
+import io.aitta.kv.redis.DataCommands;
+import io.aitta.kv.redis.Keys;
+import io.aitta.kv.redis.RedisException;
+import io.aitta.partition.replica.PartitionAccess;
+import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
+import io.aitta.partition.replica.PartitionAccess.GetReply;
+import io.aitta.partition.replica.PartitionAccess.Rejection;
+import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.proto.record.v1.Operation;
+import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.record.v1.RedisRequest;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ExecuteRequest;
+import io.aitta.proto.v1.ExecuteResponse;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ResponseHeader;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Runs Redis data commands for gRPC clients. Unlike the Redis port, it has nothing to plan: a command is always one
+ * operation, so that the client's session covers it, and the client fetches the further parts of a large reply.
+ */
+public record RedisCalls(PartitionAccess partitions, Routing routing, RequestValidator checks, ScriptRegistry scripts) {
+    /** An error can quote an argument, and must fit into an HTTP header. */
+    private static final int MAX_ERROR_LENGTH = 200;
+
+    public RedisCalls(PartitionAccess partitions, Routing routing, RequestValidator checks) {
+        this(partitions, routing, checks, new ScriptRegistry(partitions));
+    }
+
+    /** Whether a request needs the permission to write. */
+    public static boolean mayWrite(ExecuteRequest request) {
+        return find(request)
+                .map(command -> !command.isRead() && !command.name().equals("evalsha_ro"))
+                .orElse(true);
+    }
+
+    /** The number of keys, for quotas. */
+    public static int keyCount(ExecuteRequest request) {
+        return find(request)
+                .map(command ->
+                        command.keyPositions(command.with(arguments(request))).size())
+                .orElse(0);
+    }
+
+    private static Optional<DataCommand> find(ExecuteRequest request) {
+        String name = name(request);
+        // EVAL reaches the primary as EVALSHA, with its script attached.
+        var known = ByteString.copyFromUtf8(
+                ScriptRegistry.isEval(name) ? name.replaceFirst("eval(sha)?", "evalsha") : name);
+        return Optional.ofNullable(DataCommands.find(
+                        RedisCommand.newBuilder().addArguments(known).build()))
+                .filter(command ->
+                        command.keys() != Keys.TABLE && !command.name().equals("watch"));
+    }
+
+    private static String name(ExecuteRequest request) {
+        return request.getArgumentsCount() == 0
+                ? ""
+                : request.getArguments(0).toStringUtf8().toLowerCase(Locale.ROOT);
+    }
+
+    private static List<ByteString> arguments(ExecuteRequest request) {
+        return request.getArgumentsList().subList(1, request.getArgumentsCount());
+    }
+
+    /** @throws ApiException if the request is invalid */
+    public CompletionStage<ExecuteResponse> execute(ExecuteRequest request, Call call) {
+        var command = find(request)
+                .orElseThrow(() ->
+                        invalid("'" + TextSanitizer.shortened(name(request)) + "' is not a Redis command on keys"));
+        var table = checks.writable(request.getTable(), request.getHeader(), routing.now());
+        return CompletableFuture.completedFuture(request)
+                .thenCompose(valid -> resolve(command, valid))
+                .thenCompose(resolved -> send(resolved, table, request, call))
+                .exceptionally(failure -> {
+                    throw failure.getCause() instanceof RedisException error
+                            ? invalid(Ascii.truncate(error.getMessage(), MAX_ERROR_LENGTH, "..."))
+                            : ApiException.of(failure);
+                });
+    }
+
+    private CompletionStage<RedisCommand> resolve(DataCommand command, ExecuteRequest request) {
+        if (ScriptRegistry.isEval(command.name()) && request.getArgumentsCount() > 1) {
+            return scripts.resolve(name(request), arguments(request)).thenApply(eval -> eval.toBuilder()
+                    .setScript(eval.getScript().toBuilder().setCallerMayWrite(mayWrite(request)))
+                    .build());
+        }
+        var whole = command.with(arguments(request));
+        return CompletableFuture.completedFuture(
+                request.hasCursor() && command.isRead()
+                        ? whole.toBuilder().setCursor(request.getCursor()).build()
+                        : whole);
+    }
+
+    private CompletionStage<ExecuteResponse> send(
+            RedisCommand invocation, TableRoutes table, ExecuteRequest request, Call call) {
+        var command = DataCommands.find(invocation);
+        var header = request.getHeader();
+        var freshness = ReadFreshness.of(request.getConsistency(), request.getMaxStalenessMillis(), header, table);
+        var redis = RedisRequest.newBuilder()
+                .addCommands(invocation)
+                .setTable(table.redisSettings(checks.limits()))
+                .setSeed(command.isRead() ? ThreadLocalRandom.current().nextInt() : 0)
+                .build();
+        byte[] operation = checks.fitting(
+                Operations.encode(Operation.newBuilder().setRedis(redis), RequestValidator.stamp(header, 0)));
+        command.check(invocation, redis.getTable(), partitions.nowMillis());
+        var keys = DataCommands.keysOf(invocation);
+        var target = new Target(
+                routing, table, keys.isEmpty() ? 0 : routing.slotRule().slotOf(table, keys), header.getEpoch());
+        if (command.isRead()) {
+            return read(target, GetOperation.newBuilder().setRedis(redis).build(), freshness, call);
+        }
+        return new PartitionRequest.Write<>(
+                        target,
+                        operation,
+                        Acknowledgement.QUORUM,
+                        Outcome.getDefaultInstance(),
+                        (position, outcome) -> response(position, outcome.getRedis()))
+                .send(partitions, call);
+    }
+
+    private CompletionStage<ExecuteResponse> read(Target target, GetOperation get, ReadFreshness freshness, Call call) {
+        var level = freshness.of(target.partition().partition());
+        return partitions
+                .get(target.partition(), List.of(get), level, call.deadlineNanos())
+                .thenCompose(reply -> {
+                    if (Routing.isMisrouted(reply)) {
+                        return target.refresh(call.deadlineNanos())
+                                .thenCompose(newer -> read(newer, get, freshness.in(newer.table()), call));
+                    }
+                    if (reply instanceof Rejection rejected) {
+                        throw ApiException.of(rejected);
+                    }
+                    var found = (GetReply.Found) reply;
+                    return CompletableFuture.completedFuture(response(
+                            target.header(target.partition(), found.index()),
+                            found.outcomes().get(0).getRedis()));
+                });
+    }
+
+    private static ExecuteResponse response(ResponseHeader header, RedisReply reply) {
+        // With a nil reply, the cursor is for the next attempt of a blocking command.
+        boolean isNil = reply.getKind() == RedisReply.Kind.NIL_ARRAY;
+        return ExecuteResponse.newBuilder()
+                .setHeader(header)
+                .setReply(isNil ? reply.toBuilder().clearNext().build() : reply)
+                .build();
+    }
+
+    private static ApiException invalid(String message) {
+        return ApiException.inField(ErrorReason.MALFORMED_REQUEST, "arguments", message);
+    }
+}

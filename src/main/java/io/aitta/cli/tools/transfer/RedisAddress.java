@@ -1,0 +1,100 @@
+package io.aitta.cli.tools.transfer;
+
+import java.io.IOException;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateFactory;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocketFactory;
+import javax.net.ssl.TrustManagerFactory;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+
+/**
+ * Where a Redis server is, and how to log in.
+ *
+ * @param user null for the default user
+ * @param password null for none
+ * @param database empty for all
+ * @param ca a PEM file; null for the system's certificate authorities
+ */
+public record RedisAddress(
+        boolean tls, String user, String password, String host, int port, Optional<Integer> database, Path ca) {
+    private static final Pattern URL = Pattern.compile(
+            "redis(?<tls>s)?://(?:(?:(?<user>[^:]+)?:)?(?<password>.+)?@)?(?<host>[\\w.-]+|\\[[\\w:.]+])"
+                    + "(?::(?<port>\\d{1,5}))?(?:/(?<database>\\d{1,9})?)?");
+    private static final int DEFAULT_PORT = 6379;
+    private static final int TIMEOUT_MILLIS = 30_000;
+
+    public static boolean isUrl(String source) {
+        return source.startsWith("redis://") || source.startsWith("rediss://");
+    }
+
+    /** @throws IllegalArgumentException with a message that does not show the password */
+    public static RedisAddress parse(String url, String defaultPassword, Path ca) {
+        var parts = URL.matcher(url);
+        if (!parts.matches()) {
+            throw new IllegalArgumentException(
+                    "a Redis URL has the form redis[s]://[user:password@]host[:port][/database]");
+        }
+        return new RedisAddress(
+                parts.group("tls") != null,
+                decoded(parts.group("user")).orElse(null),
+                decoded(parts.group("password")).orElse(defaultPassword),
+                parts.group("host"),
+                decoded(parts.group("port")).map(Integer::valueOf).orElse(DEFAULT_PORT),
+                decoded(parts.group("database")).map(Integer::valueOf),
+                ca);
+    }
+
+    private static Optional<String> decoded(String part) {
+        return Optional.ofNullable(part)
+                .map(text -> URLDecoder.decode(text.replace("+", "%2B"), StandardCharsets.UTF_8));
+    }
+
+    Connection connect() throws IOException {
+        // Without this, Jedis would not check the host name.
+        var parameters = new SSLParameters();
+        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        return new Connection(
+                new HostAndPort(host, port),
+                DefaultJedisClientConfig.builder()
+                        .user(user)
+                        .password(password)
+                        .timeoutMillis(TIMEOUT_MILLIS)
+                        .ssl(tls)
+                        .sslParameters(parameters)
+                        .sslSocketFactory(ca == null ? null : trustingCa())
+                        .build());
+    }
+
+    private SSLSocketFactory trustingCa() throws IOException {
+        try (var in = Files.newInputStream(ca)) {
+            var store = KeyStore.getInstance(KeyStore.getDefaultType());
+            store.load(null);
+            for (var certificate : CertificateFactory.getInstance("X.509").generateCertificates(in)) {
+                store.setCertificateEntry("ca" + store.size(), certificate);
+            }
+            var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            trust.init(store);
+            var context = SSLContext.getInstance("TLS");
+            context.init(null, trust.getTrustManagers(), null);
+            return context.getSocketFactory();
+        } catch (GeneralSecurityException e) {
+            throw new IOException("'" + ca + "' has no valid certificate: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return host + ":" + port + database.map(number -> "/" + number).orElse("");
+    }
+}

@@ -1,0 +1,262 @@
+package io.aitta.cli.tools.transfer;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.Element;
+import io.aitta.kv.ValueTypes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/**
+ * Reads the keys of a live Redis with ordinary commands, in pages, so that neither side needs memory or time for a whole
+ * collection. Methods throw Jedis's exceptions. Not thread-safe.
+ */
+final class RedisSource implements AutoCloseable {
+    static final String START = "0";
+
+    private static final int PAGE_KEYS = 1_000;
+    private static final int PAGE_ELEMENTS = 128;
+    private static final int PREFETCHED_BYTES = 16 << 10;
+    private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)");
+
+    /** A reply of PTTL. */
+    private static final long NEVER_EXPIRES = -1;
+
+    /** A RESP2 reply as Jedis returns it: bytes, a number, a list, null or an error. */
+    private record Reply(Object value) {
+        List<Reply> list() {
+            return ((List<?>) value).stream().map(Reply::new).toList();
+        }
+
+        List<ByteString> strings() {
+            return list().stream().map(Reply::bytes).toList();
+        }
+
+        ByteString bytes() {
+            if (value instanceof JedisDataException error) {
+                throw error;
+            }
+            return value instanceof byte[] bytes
+                    ? ByteString.copyFrom(bytes)
+                    : ByteString.copyFromUtf8(value.toString());
+        }
+
+        String text() {
+            return bytes().toStringUtf8();
+        }
+
+        long number() {
+            return Long.parseLong(text());
+        }
+
+        /** A field of a map; {@code absent} if it is nil, or this version of Redis does not have it. */
+        Reply field(String name, Object absent) {
+            return Lists.partition(list(), 2).stream()
+                    .filter(pair -> pair.get(0).text().equals(name) && pair.get(1).value != null)
+                    .map(pair -> pair.get(1))
+                    .findFirst()
+                    .orElse(new Reply(absent));
+        }
+    }
+
+    /** A key with what was prefetched: its type, the beginning of its string, and its time to live. */
+    record Key(ByteString name, Reply type, Reply head, Reply millis, long readNanos) {}
+
+    /** @param cursor {@link #START} after the last page */
+    record Page(List<Key> keys, String cursor) {}
+
+    private final Connection connection;
+
+    RedisSource(RedisAddress address) throws IOException {
+        connection = address.connect();
+    }
+
+    /** Changes when the server restarts, which invalidates cursors. */
+    String runId() {
+        return call("INFO", "server")
+                .text()
+                .lines()
+                .filter(line -> line.startsWith("run_id:"))
+                .findFirst()
+                .orElse("");
+    }
+
+    /** The number of keys in each database that has any. */
+    SortedMap<Integer, Long> databases() {
+        var sizes = new TreeMap<Integer, Long>();
+        DATABASE.matcher(call("INFO", "keyspace").text())
+                .results()
+                .forEach(line -> sizes.put(Integer.valueOf(line.group(1)), Long.valueOf(line.group(2))));
+        return sizes;
+    }
+
+    void select(int database) {
+        call("SELECT", database);
+    }
+
+    Page scan(String cursor) {
+        var page = call("SCAN", cursor, "COUNT", PAGE_KEYS).list();
+        var names = page.get(1).strings().stream().distinct().toList();
+        for (ByteString name : names) {
+            send("TYPE", name);
+            send("GETRANGE", name, 0, PREFETCHED_BYTES);
+            send("PTTL", name);
+        }
+        var keys = new ArrayList<Key>();
+        for (ByteString name : names) {
+            var replies = new Reply(connection.getMany(3)).list();
+            keys.add(new Key(name, replies.get(0), replies.get(1), replies.get(2), System.nanoTime()));
+        }
+        return new Page(keys, page.get(0).text());
+    }
+
+    /**
+     * Reads a key, unless it is gone.
+     *
+     * @throws JedisDataException if this key cannot be copied
+     */
+    void read(Key key, Consumer<Row> rows) {
+        long millis = key.millis.number();
+        long left = millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - key.readNanos);
+        String typeName = key.type.text();
+        if (typeName.equals("none") || millis != NEVER_EXPIRES && left <= 0) {
+            return;
+        }
+        var type = ValueTypes.named(typeName)
+                .orElseThrow(() -> new JedisDataException("the type " + typeName + " is not supported"));
+        var out = new RowSplitter(
+                key.name, type, millis == NEVER_EXPIRES ? OptionalLong.empty() : OptionalLong.of(left), rows);
+        switch (type) {
+            case VALUE_TYPE_HASH -> scanElements("HSCAN", key.name, 2, out);
+            case VALUE_TYPE_SET -> scanElements("SSCAN", key.name, 1, out);
+            case VALUE_TYPE_SORTED_SET -> scanElements("ZSCAN", key.name, 2, out);
+            case VALUE_TYPE_LIST -> readList(key.name, out);
+            case VALUE_TYPE_STREAM -> readStream(key.name, out);
+            default -> readString(key, out);
+        }
+        out.flush();
+    }
+
+    private void readString(Key key, RowSplitter out) {
+        var value = key.head;
+        if (value.bytes().size() > PREFETCHED_BYTES) {
+            long size = call("STRLEN", key.name).number();
+            if (size > SizeLimits.OPERATION) {
+                throw new JedisDataException("a value of " + size + " bytes is too large");
+            }
+            value = call("GET", key.name);
+        }
+        if (value.value != null) {
+            out.add(Element.of(value.bytes()));
+        }
+    }
+
+    private void scanElements(String command, ByteString key, int width, RowSplitter out) {
+        String cursor = START;
+        do {
+            var page = call(command, key, cursor, "COUNT", PAGE_ELEMENTS).list();
+            Lists.partition(page.get(1).strings(), width).forEach(items -> out.add(new Element(items)));
+            cursor = page.get(0).text();
+        } while (!cursor.equals(START));
+    }
+
+    private void readList(ByteString key, RowSplitter out) {
+        for (long from = 0, found = PAGE_ELEMENTS; found == PAGE_ELEMENTS; from += found) {
+            var items = call("LRANGE", key, from, from + PAGE_ELEMENTS - 1).strings();
+            items.forEach(item -> out.add(Element.of(item)));
+            found = items.size();
+        }
+    }
+
+    /** The groups' positions are read first, so that what is delivered meanwhile is delivered again, and not lost. */
+    private void readStream(ByteString key, RowSplitter out) {
+        var groups = call("XINFO", "GROUPS", key).list();
+        forEachById(
+                from -> call("XRANGE", key, from, "+", "COUNT", PAGE_ELEMENTS),
+                entry -> out.add(Element.of("entry", entry.get(0).bytes())
+                        .and(entry.get(1).strings())));
+        var stream = call("XINFO", "STREAM", key);
+        out.add(Element.of(
+                "state",
+                stream.field("last-generated-id", "0-0").text(),
+                stream.field("entries-added", stream.field("length", 0).number())
+                        .number(),
+                stream.field("max-deleted-entry-id", "0-0").text()));
+        groups.forEach(group -> readGroup(key, group, out));
+    }
+
+    private void readGroup(ByteString key, Reply group, RowSplitter out) {
+        var name = group.field("name", "").bytes();
+        out.add(Element.of(
+                "group",
+                name,
+                group.field("last-delivered-id", "0-0").text(),
+                group.field("entries-read", -1).number()));
+        for (Reply consumer : call("XINFO", "CONSUMERS", key, name).list()) {
+            var idle = consumer.field("idle", 0);
+            out.add(Element.of(
+                    "consumer",
+                    name,
+                    consumer.field("name", "").bytes(),
+                    ago(idle),
+                    ago(consumer.field("inactive", idle.value))));
+        }
+        forEachById(
+                from -> call("XPENDING", key, name, from, "+", PAGE_ELEMENTS),
+                entry -> out.add(Element.of(
+                        "pending",
+                        name,
+                        entry.get(0).bytes(),
+                        entry.get(1).bytes(),
+                        ago(entry.get(2)),
+                        entry.get(3).number())));
+    }
+
+    private static long ago(Reply millis) {
+        return millis.number() < 0 ? -1 : System.currentTimeMillis() - millis.number();
+    }
+
+    /** Each page begins with the last id of the previous one, because exclusive ranges need Redis 6.2. */
+    private static void forEachById(Function<String, Reply> pageFrom, Consumer<List<Reply>> action) {
+        String last = "-";
+        List<Reply> page;
+        do {
+            page = pageFrom.apply(last).list();
+            for (var entry : Lists.transform(page, Reply::list)) {
+                if (!entry.get(0).text().equals(last)) {
+                    last = entry.get(0).text();
+                    action.accept(entry);
+                }
+            }
+        } while (page.size() == PAGE_ELEMENTS);
+    }
+
+    private Reply call(String command, Object... arguments) {
+        send(command, arguments);
+        return new Reply(connection.getOne());
+    }
+
+    private void send(String command, Object... arguments) {
+        connection.sendCommand(
+                ByteString.copyFromUtf8(command)::toByteArray,
+                Element.of(arguments).items().stream()
+                        .map(ByteString::toByteArray)
+                        .toArray(byte[][]::new));
+    }
+
+    @Override
+    public void close() {
+        connection.close();
+    }
+}

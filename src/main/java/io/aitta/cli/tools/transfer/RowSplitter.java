@@ -1,0 +1,48 @@
+package io.aitta.cli.tools.transfer;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Element;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+
+/** Divides the elements of one key into rows that each fit into one write. Not thread-safe. */
+public final class RowSplitter {
+    private static final int ROW_BYTES = 64 << 10;
+
+    /** The store repeats the key for each element, but the limit for that is this many times higher. */
+    private static final int KEY_DISCOUNT = 32;
+
+    private final Row template;
+    private final Consumer<Row> rows;
+    private final List<Element> elements = new ArrayList<>();
+    private long offset;
+    private long bytes;
+
+    public RowSplitter(ByteString key, ValueType type, OptionalLong remainingMillis, Consumer<Row> rows) {
+        template = new Row(key, type, 0, List.of(), remainingMillis);
+        this.rows = rows;
+    }
+
+    public void add(Element element) {
+        long size = element.bytes() + template.key().size() / KEY_DISCOUNT;
+        if (bytes + size > ROW_BYTES) {
+            flush();
+        }
+        elements.add(element);
+        bytes += size;
+    }
+
+    /** Must be called after the last element. */
+    public void flush() {
+        if (!elements.isEmpty()) {
+            rows.accept(new Row(
+                    template.key(), template.type(), offset, List.copyOf(elements), template.remainingMillis()));
+            offset += elements.size();
+            elements.clear();
+            bytes = 0;
+        }
+    }
+}

@@ -1,0 +1,97 @@
+package io.aitta.cli.tools.transfer;
+
+import com.google.common.cache.Cache;
+import com.google.common.cache.CacheBuilder;
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.Rejected;
+import io.aitta.client.AittaTable;
+import io.aitta.client.Condition;
+import io.aitta.client.SetOptions;
+import io.aitta.client.SetResult;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.Element;
+import io.aitta.kv.ValueTypes;
+import io.aitta.proto.v1.ErrorReason;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Writes rows into a table. The rows of a key must be written one after the other. If one of them is not written,
+ * the later ones are left out, so that they are not mixed into another value. Thread-safe.
+ */
+public final class RowWriter implements TableImport.Writer {
+    /** More than the rows in flight. */
+    private static final int REMEMBERED_KEYS = 2_048;
+
+    /** @param mayBeOwn whether an earlier attempt may have created the key */
+    private record Attempt(long offset, boolean written, boolean mayBeOwn) {}
+
+    private final AittaTable table;
+    private final boolean ifAbsent;
+    private final boolean resumed;
+    private final Cache<ByteString, Attempt> attempts = CacheBuilder.newBuilder()
+            .concurrencyLevel(1)
+            .maximumSize(REMEMBERED_KEYS)
+            .build();
+
+    /** @param resumed whether an earlier run may have written a part of a collection */
+    public RowWriter(AittaTable table, boolean ifAbsent, boolean resumed) {
+        this.table = table;
+        this.ifAbsent = ifAbsent;
+        this.resumed = resumed;
+    }
+
+    @Override
+    public CompletionStage<Boolean> write(Row row) {
+        if (row.isString()) {
+            return write(table, row, ifAbsent);
+        }
+        var last = attempts.getIfPresent(row.key());
+        if (row.offset() > 0 && (last == null ? ifAbsent : !last.written && last.offset != row.offset())) {
+            return ifAbsent && (last == null || last.mayBeOwn)
+                    ? CompletableFuture.failedStage(
+                            new Rejected(
+                                    Rejected.Kind.PRECONDITION,
+                                    ErrorReason.MALFORMED_REQUEST,
+                                    "the key exists, but an interrupted attempt may have left it incomplete; if so, delete it and import it again"))
+                    : CompletableFuture.completedStage(false);
+        }
+        return write(table, row, ifAbsent)
+                .whenComplete((written, failure) -> attempts.put(
+                        row.key(), new Attempt(row.offset(), failure == null && written, resumed || last != null)));
+    }
+
+    /** Writes one row, which is idempotent. The result is false if its key was kept, or has expired since its first row. */
+    public static CompletionStage<Boolean> write(AittaTable table, Row row, boolean ifAbsent) {
+        long millis = row.remainingMillis().orElse(0);
+        if (row.isString()) {
+            var options = millis == 0
+                    ? SetOptions.DEFAULT.neverExpiring()
+                    : SetOptions.DEFAULT.expiringAfter(Duration.ofMillis(millis));
+            return table.set(row.key(), row.value(), ifAbsent ? options.onlyIf(Condition.absent()) : options)
+                    .thenApply(SetResult::applied);
+        }
+        if (row.contentBytes() > SizeLimits.OPERATION) {
+            // A message that is far too large would break the stream that it shares with other rows.
+            return CompletableFuture.failedStage(new Rejected(
+                    Rejected.Kind.BAD_INPUT,
+                    ErrorReason.VALUE_TOO_LARGE,
+                    "an element of " + row.contentBytes() + " bytes is too large"));
+        }
+        var command = new ArrayList<>(Element.of(
+                        "RESTOREPART",
+                        row.key(),
+                        millis,
+                        ValueTypes.name(row.type()),
+                        row.offset(),
+                        ifAbsent ? "NX" : "REPLACE")
+                .items());
+        for (Element element : row.elements()) {
+            command.add(ByteString.copyFromUtf8(Integer.toString(element.items().size())));
+            command.addAll(element.items());
+        }
+        return table.execute(command).thenApply(reply -> reply.getInteger() == 1);
+    }
+}

@@ -1,0 +1,73 @@
+package io.aitta.client;
+
+import com.google.protobuf.ByteString;
+import io.aitta.client.AittaException.Rejected;
+import io.aitta.common.SlotMap;
+import io.aitta.proto.v1.ExecuteRequest;
+import io.aitta.proto.v1.ExecuteResponse;
+import io.aitta.proto.v1.KvGrpc;
+import io.aitta.proto.v1.RedisReply;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.IntStream;
+
+/**
+ * A Redis command, or the request for a further part of its reply. Only nodes know the commands, so it has both the
+ * session of a write and the consistency of a read.
+ */
+final class RedisCall extends RetryableCall.Single<ExecuteRequest, ExecuteResponse, RedisReply> {
+    private RedisCall(TableScope scope, ExecuteRequest.Builder request) {
+        super(
+                scope,
+                KvGrpc.getExecuteMethod(),
+                likelyKey(request.getArgumentsList()),
+                request,
+                ExecuteResponse::getReply);
+    }
+
+    static AittaFuture<RedisReply> run(TableScope scope, List<ByteString> command) {
+        var result = new AittaFuture<RedisReply>();
+        collect(scope, ExecuteRequest.newBuilder().addAllArguments(command), RedisReply.newBuilder(), result);
+        return result;
+    }
+
+    private static void collect(
+            TableScope scope,
+            ExecuteRequest.Builder request,
+            RedisReply.Builder whole,
+            AittaFuture<RedisReply> result) {
+        scope.begin(new RedisCall(scope, request)).whenComplete((part, failure) -> {
+            if (failure != null) {
+                result.completeExceptionally(failure);
+            } else if (part.getKind() == RedisReply.Kind.ERROR) {
+                result.completeExceptionally(new Rejected(
+                        Rejected.Kind.PRECONDITION,
+                        part.getReason(),
+                        part.getText().toStringUtf8()));
+            } else {
+                long sum = whole.getInteger() + part.getInteger();
+                whole.mergeFrom(part).setInteger(sum).clearNext();
+                if (part.hasNext() && !result.isDone()) {
+                    collect(scope, request.setCursor(part.getNext()), whole, result);
+                } else {
+                    result.complete(whole.build());
+                }
+            }
+        });
+    }
+
+    /** A wrong guess only costs a hop between nodes. */
+    private static ByteString likelyKey(List<ByteString> command) {
+        if (command.size() < 2) {
+            return ByteString.EMPTY;
+        }
+        boolean isScript =
+                command.get(0).toStringUtf8().toLowerCase(Locale.ROOT).startsWith("eval");
+        return command.get(isScript && command.size() > 3 ? 3 : 1);
+    }
+
+    @Override
+    IntStream partitions(SlotMap slots) {
+        return slots.partitions();
+    }
+}

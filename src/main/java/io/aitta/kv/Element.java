@@ -1,0 +1,67 @@
+package io.aitta.kv;
+
+import com.google.common.base.Preconditions;
+import com.google.protobuf.ByteString;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * An element of a value, independent of how it is stored. Values move in this form between the store, export files,
+ * backups, Redis servers and DUMP payloads.
+ *
+ * <pre>
+ * string, list, set   value
+ * hash                field value
+ * zset                member score
+ * stream              "entry" id field value ...
+ *                     "group" name last-delivered-id entries-read
+ *                     "consumer" group name seen-millis active-millis
+ *                     "pending" group id consumer delivered-millis deliveries
+ *                     "state" last-id entries-added max-deleted-id
+ * </pre>
+ *
+ * Numbers are text, with -1 for unknown. Entries are in order, and a group precedes its consumers and pending entries.
+ */
+public record Element(List<ByteString> items) {
+    private static final int ITEM_OVERHEAD = 16;
+
+    /** @param items byte strings, or objects that stand for their text */
+    public static Element of(Object... items) {
+        return new Element(Stream.of(items)
+                .map(item -> item instanceof ByteString bytes ? bytes : ByteString.copyFromUtf8(item.toString()))
+                .toList());
+    }
+
+    public Element and(List<ByteString> more) {
+        return new Element(Stream.concat(items.stream(), more.stream()).toList());
+    }
+
+    public ByteString get(int position) {
+        Preconditions.checkArgument(position < items.size(), "an element has too few items");
+        return items.get(position);
+    }
+
+    public String text(int position) {
+        return get(position).toStringUtf8();
+    }
+
+    public long number(int position) {
+        return Long.parseLong(text(position));
+    }
+
+    /** The score of a sorted set's member. */
+    public double score() {
+        double score = Double.parseDouble(text(1).replace("inf", "Infinity"));
+        Preconditions.checkArgument(!Double.isNaN(score), "a score is not a number");
+        return score;
+    }
+
+    public List<ByteString> from(int position) {
+        return items.subList(position, items.size());
+    }
+
+    /** The approximate size in a message. */
+    public long bytes() {
+        return items.stream().mapToLong(item -> item.size() + ITEM_OVERHEAD).sum();
+    }
+}

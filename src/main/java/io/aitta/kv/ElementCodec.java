@@ -1,0 +1,190 @@
+package io.aitta.kv;
+
+import static com.google.common.base.Preconditions.checkArgument;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SORTED_SET;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STREAM;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.stream.StreamElements;
+import io.aitta.kv.stream.StreamValue;
+import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.v1.HashField;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** Translates between the stored rows of a collection of any type and its {@link Element}s. An instance decodes the rows of one collection, in order. */
+public final class ElementCodec {
+    /** The changes of a list that write only new items. Others move items to new rows. */
+    private static final Set<String> LIST_WRITES = Set.of("lpush", "rpush", "lset");
+
+    private static final Set<String> SET_REMOVALS = Set.of("srem", "spop");
+
+    /** @param next the cursor of the next page; empty after the last */
+    public record Page(List<Element> elements, ByteString next) {}
+
+    private final ValueType type;
+    private final StreamElements stream = new StreamElements();
+
+    public ElementCodec(ValueType type) {
+        this.type = type;
+    }
+
+    /** The element in a stored row; empty for a row of an index. */
+    public Optional<Element> decode(ByteString storedName, ByteString value) {
+        return elementOf(withoutGeneration(type, storedName), value);
+    }
+
+    /** The element in the stored metadata, if the type has one. It follows the others. */
+    public Optional<Element> decodeMetadata(ByteString stored) {
+        return type == VALUE_TYPE_STREAM
+                ? Optional.of(StreamElements.state(withoutGeneration(type, stored)))
+                : Optional.empty();
+    }
+
+    private Optional<Element> elementOf(ByteString name, ByteString value) {
+        return switch (type) {
+            case VALUE_TYPE_LIST -> Optional.of(Element.of(value));
+            case VALUE_TYPE_SET -> SetValue.memberOf(name).map(member -> Element.of(member));
+            case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name).map(member -> Element.of(member, score(value)));
+            case VALUE_TYPE_STREAM -> stream.decode(name, value);
+            default -> Optional.of(Element.of(name, value));
+        };
+    }
+
+    /** What watchers see of a change: see {@code Event.fields} in kv.proto. */
+    public static List<HashField> changedElements(Change change) {
+        var type = change.getType();
+        var fields = new ArrayList<HashField>();
+        for (var row : change.getFieldsList()) {
+            var name = withoutGeneration(type, row.getName());
+            Optional<ByteString> visible =
+                    switch (type) {
+                        case VALUE_TYPE_LIST ->
+                            Optional.of(ByteString.EMPTY)
+                                    .filter(none -> row.hasValue() && LIST_WRITES.contains(change.getEvent()));
+                        // A removal also renumbers a member that stays.
+                        case VALUE_TYPE_SET ->
+                            SetValue.memberOf(name)
+                                    .filter(member -> !row.hasValue() || !SET_REMOVALS.contains(change.getEvent()));
+                        case VALUE_TYPE_SORTED_SET -> SortedSetValue.memberOf(name);
+                        case VALUE_TYPE_STREAM -> StreamElements.entryId(name);
+                        default -> Optional.of(name);
+                    };
+            visible.map(HashField.newBuilder()::setName)
+                    .map(field -> row.hasValue() ? field.setValue(visibleValue(type, row.getValue())) : field)
+                    .ifPresent(field -> fields.add(field.build()));
+        }
+        return fields;
+    }
+
+    private static ByteString visibleValue(ValueType type, ByteString stored) {
+        return switch (type) {
+            case VALUE_TYPE_SET, VALUE_TYPE_STREAM -> ByteString.EMPTY;
+            case VALUE_TYPE_SORTED_SET -> score(stored);
+            default -> stored;
+        };
+    }
+
+    /**
+     * Reads a page, which has at least one row but may have no element.
+     *
+     * @param cursor empty for the first page
+     */
+    public static Page read(
+            KeySpace keys, ByteString key, ValueType type, ByteString cursor, long maxCount, long maxBytes)
+            throws Rejected {
+        var rows = Elements.open(keys, key, type, 0);
+        var codec = new ElementCodec(type);
+        if (type == VALUE_TYPE_STREAM) {
+            codec.stream.skipTo(rows, cursor);
+        }
+        var elements = new ArrayList<Element>();
+        long[] bytes = {0};
+        ByteString[] next = {ByteString.EMPTY};
+        rows.visit(cursor.isEmpty() ? firstName(rows, type) : cursor, null, false, (name, value) -> {
+            var element = codec.elementOf(name, value);
+            boolean isFirst = bytes[0] == 0;
+            bytes[0] += element.map(Element::bytes).orElse((long) name.size());
+            if (!isFirst && (elements.size() >= maxCount || bytes[0] > maxBytes || keys.shouldYield())) {
+                next[0] = name;
+                return false;
+            }
+            element.ifPresent(elements::add);
+            return true;
+        });
+        if (next[0].isEmpty()) {
+            keys.get(key)
+                    .flatMap(header -> codec.decodeMetadata(header.getValue()))
+                    .ifPresent(elements::add);
+        }
+        return new Page(elements, next[0]);
+    }
+
+    /** Skips indexes, and the tombstones in front of a queue. */
+    private static ByteString firstName(Elements rows, ValueType type) {
+        return switch (type) {
+            case VALUE_TYPE_LIST -> new ListValue(rows).from(ListValue.End.LEFT).from();
+            case VALUE_TYPE_SET -> SetValue.MEMBER;
+            case VALUE_TYPE_SORTED_SET -> SortedSetValue.ALL.to();
+            default -> ByteString.EMPTY;
+        };
+    }
+
+    /**
+     * Adds elements to a collection, and saves it. Except in a list, adding them again changes nothing.
+     *
+     * @throws IllegalArgumentException if they are malformed; nothing is saved then
+     */
+    public static void load(Elements rows, ValueType type, List<Element> elements, String event) {
+        int width = type == VALUE_TYPE_HASH || type == VALUE_TYPE_SORTED_SET ? 2 : 1;
+        checkArgument(!elements.isEmpty(), "the collection is empty");
+        checkArgument(
+                type == VALUE_TYPE_STREAM
+                        || elements.stream().allMatch(element -> element.items().size() == width),
+                "an element has the wrong number of items");
+        switch (type) {
+            case VALUE_TYPE_HASH -> {
+                elements.forEach(field -> rows.put(field.get(0), field.get(1)));
+                rows.save(event);
+            }
+            case VALUE_TYPE_LIST -> {
+                var list = new ListValue(rows);
+                elements.forEach(item -> list.push(ListValue.End.RIGHT, item.get(0)));
+                list.save(event);
+            }
+            case VALUE_TYPE_SET -> {
+                var set = new SetValue(rows);
+                elements.forEach(member -> set.add(member.get(0)));
+                set.save(event);
+            }
+            case VALUE_TYPE_SORTED_SET -> {
+                var set = new SortedSetValue(rows);
+                for (var member : elements) {
+                    set.remove(member.get(0));
+                    set.insert(new SortedSetValue.Entry(member.get(0), member.score()));
+                }
+                set.save(event);
+            }
+            case VALUE_TYPE_STREAM -> {
+                var stream = new StreamValue(rows);
+                elements.forEach(element -> StreamElements.load(stream, element));
+                stream.save(event);
+            }
+            default -> throw new IllegalArgumentException("not a collection type: " + type);
+        }
+    }
+
+    private static ByteString score(ByteString stored) {
+        return ByteString.copyFromUtf8(Scores.format(Scores.decode(stored, 0)));
+    }
+
+    static ByteString withoutGeneration(ValueType type, ByteString stored) {
+        return type == VALUE_TYPE_HASH ? stored : stored.substring(Elements.GENERATION_BYTES);
+    }
+}

@@ -1,0 +1,124 @@
+package io.aitta.kv.rdb;
+
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_HASH;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SET;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SORTED_SET;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STREAM;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Element;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+
+/**
+ * A DUMP payload: an encoding byte, the value, the RDB version and a CRC-64. Reads the encodings of Redis 4 to 7.2, and
+ * writes the simplest one for each type, which all later versions accept too.
+ */
+public record Rdb(ValueType type, List<Element> elements) {
+    private static final int STRING = 0;
+    private static final int LIST = 1;
+    private static final int SET = 2;
+    private static final int HASH = 4;
+    private static final int ZSET = 5;
+    private static final int SET_INTSET = 11;
+    private static final int ZSET_ZIPLIST = 12;
+    private static final int HASH_ZIPLIST = 13;
+    private static final int LIST_ZIPLISTS = 14;
+    private static final int HASH_LISTPACK = 16;
+    private static final int ZSET_LISTPACK = 17;
+    private static final int LIST_LISTPACKS = 18;
+    private static final int SET_LISTPACK = 20;
+
+    /** A node of a list that holds one large item instead of a listpack. */
+    private static final int PLAIN_NODE = 1;
+
+    private static final int VERSION_OF_REDIS_5 = 9;
+    private static final int VERSION_OF_REDIS_7 = 10;
+    private static final int FOOTER_BYTES = Short.BYTES + Long.BYTES;
+
+    /** CRC-64/Jones, reflected. */
+    private static final long POLYNOMIAL = 0x95ac9329ac4bc9b5L;
+
+    public static boolean hasValidChecksum(ByteString payload) {
+        int end = payload.size() - Long.BYTES;
+        return payload.size() > FOOTER_BYTES
+                && new RdbInput(payload.substring(end)).littleEndian(Long.BYTES) == crc(payload.substring(0, end));
+    }
+
+    /**
+     * @param payload has a {@linkplain #hasValidChecksum valid checksum}, but may be hostile
+     * @throws IllegalArgumentException if it is malformed or too large
+     */
+    public static Rdb decode(ByteString payload) {
+        var in = new RdbInput(payload.substring(0, payload.size() - FOOTER_BYTES));
+        int encoding = in.unsignedByte();
+        return switch (encoding) {
+            case STRING -> of(VALUE_TYPE_STRING, 1, List.of(in.string()));
+            case LIST -> of(VALUE_TYPE_LIST, 1, repeated(in, () -> List.of(in.string())));
+            case LIST_ZIPLISTS -> of(VALUE_TYPE_LIST, 1, repeated(in, in::ziplist));
+            case LIST_LISTPACKS ->
+                of(
+                        VALUE_TYPE_LIST,
+                        1,
+                        repeated(in, () -> in.length() == PLAIN_NODE ? List.of(in.string()) : in.listpack()));
+            case SET -> of(VALUE_TYPE_SET, 1, repeated(in, () -> List.of(in.string())));
+            case SET_INTSET -> of(VALUE_TYPE_SET, 1, in.intset());
+            case SET_LISTPACK -> of(VALUE_TYPE_SET, 1, in.listpack());
+            case HASH -> of(VALUE_TYPE_HASH, 2, repeated(in, () -> List.of(in.string(), in.string())));
+            case HASH_ZIPLIST -> of(VALUE_TYPE_HASH, 2, in.ziplist());
+            case HASH_LISTPACK -> of(VALUE_TYPE_HASH, 2, in.listpack());
+            case ZSET -> of(VALUE_TYPE_SORTED_SET, 2, repeated(in, () -> List.of(in.string(), in.score())));
+            case ZSET_ZIPLIST -> of(VALUE_TYPE_SORTED_SET, 2, in.ziplist());
+            case ZSET_LISTPACK -> of(VALUE_TYPE_SORTED_SET, 2, in.listpack());
+            case RdbStreams.REDIS_5, RdbStreams.REDIS_7, RdbStreams.REDIS_7_2 ->
+                new Rdb(VALUE_TYPE_STREAM, RdbStreams.read(in, encoding));
+            default -> throw new IllegalArgumentException("RDB type " + encoding + " is not supported");
+        };
+    }
+
+    private static List<ByteString> repeated(RdbInput in, Supplier<List<ByteString>> part) {
+        var items = new ArrayList<ByteString>();
+        in.repeat(() -> items.addAll(part.get()));
+        return items;
+    }
+
+    private static Rdb of(ValueType type, int width, List<ByteString> items) {
+        return new Rdb(type, Lists.transform(Lists.partition(items, width), Element::new));
+    }
+
+    public ByteString encode() {
+        var out = new RdbOutput();
+        switch (type) {
+            case VALUE_TYPE_STREAM -> RdbStreams.write(out, elements);
+            case VALUE_TYPE_LIST -> writeStrings(out.oneByte(LIST));
+            case VALUE_TYPE_SET -> writeStrings(out.oneByte(SET));
+            case VALUE_TYPE_HASH -> writeStrings(out.oneByte(HASH));
+            case VALUE_TYPE_SORTED_SET ->
+                out.oneByte(ZSET).each(elements, member -> out.string(member.get(0))
+                        .littleEndian(Double.doubleToLongBits(member.score()), Long.BYTES));
+            default -> out.oneByte(STRING).string(elements.get(0).get(0));
+        }
+        out.littleEndian(type == VALUE_TYPE_STREAM ? VERSION_OF_REDIS_7 : VERSION_OF_REDIS_5, Short.BYTES);
+        return out.littleEndian(crc(out.written()), Long.BYTES).written();
+    }
+
+    private void writeStrings(RdbOutput out) {
+        out.each(elements, element -> element.items().forEach(out::string));
+    }
+
+    static long crc(ByteString bytes) {
+        long crc = 0;
+        for (byte next : bytes.toByteArray()) {
+            crc ^= next & 0xff;
+            for (int bit = 0; bit < Byte.SIZE; bit++) {
+                crc = crc >>> 1 ^ POLYNOMIAL & -(crc & 1);
+            }
+        }
+        return crc;
+    }
+}

@@ -1,0 +1,180 @@
+package io.aitta.kv.rdb;
+
+import static com.google.common.base.Preconditions.checkArgument;
+
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.Elements;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Reads RDB's numbers, strings and packed containers. No length is trusted, and what the input expands to is limited.
+ * Methods throw {@link IllegalArgumentException}.
+ */
+final class RdbInput {
+    static final int END = 0xff;
+    static final int LISTPACK_HEADER = 6;
+    private static final int ZIPLIST_HEADER = 10;
+    private static final int ITEM_OVERHEAD = 32;
+
+    private final ByteString bytes;
+    private int position;
+    private long budget = 8L * SizeLimits.OPERATION_CHANGES;
+
+    RdbInput(ByteString bytes) {
+        this.bytes = bytes;
+    }
+
+    /** Accounts for an item of the result. */
+    ByteString charge(ByteString item) {
+        budget -= item.size() + ITEM_OVERHEAD;
+        checkArgument(budget >= 0, "the value is too large");
+        return item;
+    }
+
+    private ByteString take(long count) {
+        checkArgument(count >= 0 && count <= bytes.size() - position, "the payload is truncated");
+        position += (int) count;
+        return bytes.substring(position - (int) count, position);
+    }
+
+    int unsignedByte() {
+        return (int) bigEndian(1);
+    }
+
+    /** Unsigned. */
+    long bigEndian(int size) {
+        return Elements.numberAt(take(size), 0, size);
+    }
+
+    /** Signed. */
+    long littleEndian(int size) {
+        return Long.reverseBytes(bigEndian(size)) >> Long.SIZE - size * Byte.SIZE;
+    }
+
+    long length() {
+        return length(unsignedByte());
+    }
+
+    /** The two highest bits choose between 6 bits, 14 bits, and 32 or 64 bits. */
+    private long length(int first) {
+        checkArgument(first <= 0x81, "a length is invalid");
+        return switch (first >> 6) {
+            case 0 -> first;
+            case 1 -> (first & 0x3f) << 8 | unsignedByte();
+            default -> bigEndian(first == 0x80 ? Integer.BYTES : Long.BYTES);
+        };
+    }
+
+    /** Reads a count, and then that many things. */
+    void repeat(Runnable readOne) {
+        for (long left = length(); left != 0; left--) {
+            readOne.run();
+        }
+    }
+
+    ByteString string() {
+        int first = unsignedByte();
+        return charge(
+                switch (first) {
+                    case 0xc0, 0xc1, 0xc2 -> decimal(littleEndian(1 << first - 0xc0));
+                    case 0xc3 -> decompress(length(), length());
+                    default -> take(length(first));
+                });
+    }
+
+    ByteString score() {
+        return ByteString.copyFromUtf8(Double.toString(Double.longBitsToDouble(littleEndian(Long.BYTES))));
+    }
+
+    /** LZF: each control byte begins either a run of literals or a back reference. */
+    private ByteString decompress(long compressed, long size) {
+        checkArgument(size >= 0 && size <= budget, "the value is too large");
+        var in = new RdbInput(take(compressed));
+        var out = new byte[(int) size];
+        for (int at = 0; at < out.length; ) {
+            int control = in.unsignedByte();
+            int code = control >> 5;
+            int count = code == 0 ? control + 1 : code + 2 + (code == 7 ? in.unsignedByte() : 0);
+            int distance = code == 0 ? 0 : ((control & 0x1f) << 8 | in.unsignedByte()) + 1;
+            checkArgument(distance <= at && count <= out.length - at, "a compressed string is corrupt");
+            for (int end = at + count; at < end; at++) {
+                out[at] = code == 0 ? (byte) in.unsignedByte() : out[at - distance];
+            }
+        }
+        return ByteString.copyFrom(out);
+    }
+
+    List<ByteString> intset() {
+        var in = new RdbInput(string());
+        int width = (int) in.littleEndian(Integer.BYTES);
+        checkArgument(width == 2 || width == 4 || width == 8, "an intset is corrupt");
+        var items = new ArrayList<ByteString>();
+        for (long left = in.littleEndian(Integer.BYTES); left != 0; left--) {
+            items.add(charge(decimal(in.littleEndian(width))));
+        }
+        return items;
+    }
+
+    List<ByteString> listpack() {
+        var in = new RdbInput(string());
+        in.take(LISTPACK_HEADER);
+        var items = new ArrayList<ByteString>();
+        for (int first = in.unsignedByte(); first != END; first = in.unsignedByte()) {
+            int start = in.position - 1;
+            items.add(charge(in.listpackItem(first)));
+            in.take(backLengthBytes(in.position - start));
+        }
+        return items;
+    }
+
+    /** Each item of a listpack ends with its own size, in 7 bits per byte. The limits are Redis's. */
+    static int backLengthBytes(int size) {
+        return size <= 127 ? 1 : size < 16_383 ? 2 : size < 2_097_151 ? 3 : 4;
+    }
+
+    /** The number of leading one bits chooses the encoding. */
+    private ByteString listpackItem(int first) {
+        return switch (Integer.numberOfLeadingZeros(~(first << 24))) {
+            case 0 -> decimal(first);
+            case 1 -> take(first & 0x3f);
+            case 2 -> decimal((first << 8 | unsignedByte()) << 19 >> 19);
+            case 3 -> take((first & 0x0f) << 8 | unsignedByte());
+            default ->
+                switch (first) {
+                    case 0xf0 -> take(littleEndian(Integer.BYTES));
+                    case 0xf1, 0xf2, 0xf3 -> decimal(littleEndian(first - 0xf1 + 2));
+                    case 0xf4 -> decimal(littleEndian(Long.BYTES));
+                    default -> throw new IllegalArgumentException("a listpack is corrupt");
+                };
+        };
+    }
+
+    /** Each item begins with the size of the previous one, in one byte or five. */
+    List<ByteString> ziplist() {
+        var in = new RdbInput(string());
+        in.take(ZIPLIST_HEADER);
+        var items = new ArrayList<ByteString>();
+        for (int previous = in.unsignedByte(); previous != END; previous = in.unsignedByte()) {
+            in.take(previous == 0xfe ? Integer.BYTES : 0);
+            items.add(charge(in.ziplistItem(in.unsignedByte())));
+        }
+        return items;
+    }
+
+    private ByteString ziplistItem(int first) {
+        return switch (first) {
+            case 0xfe -> decimal(littleEndian(1));
+            case 0xc0 -> decimal(littleEndian(2));
+            case 0xf0 -> decimal(littleEndian(3));
+            case 0xd0 -> decimal(littleEndian(4));
+            case 0xe0 -> decimal(littleEndian(8));
+            default -> first > 0xf0 ? decimal(first - 0xf1) : take(length(first));
+        };
+    }
+
+    private static ByteString decimal(long number) {
+        return ByteString.copyFromUtf8(Long.toString(number));
+    }
+}

@@ -1,0 +1,211 @@
+package io.aitta.kv.redis;
+
+import static io.aitta.kv.redis.DataCommand.Access.GROW;
+import static io.aitta.kv.redis.DataCommand.Access.READ;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_LIST;
+import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STRING;
+
+import com.google.common.collect.Lists;
+import com.google.protobuf.ByteString;
+import io.aitta.common.SizeLimits;
+import io.aitta.kv.Element;
+import io.aitta.kv.ElementCodec;
+import io.aitta.kv.Elements;
+import io.aitta.kv.KeySpace;
+import io.aitta.kv.Rejected;
+import io.aitta.kv.ValueTypes;
+import io.aitta.kv.rdb.Rdb;
+import io.aitta.kv.redis.DataCommand.Action;
+import io.aitta.proto.v1.RedisReply;
+import io.aitta.proto.v1.ValueType;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Commands that copy values of any type. DUMP and RESTORE use Redis's format, and are limited to one operation. DUMPPART
+ * and RESTOREPART are Aitta's own, and copy a collection of any size as {@link Element}s. Clients never write stored
+ * rows, so no input can make a collection inconsistent.
+ */
+public final class DumpCommands {
+    private static final String EVENT = "restore";
+
+    private DumpCommands() {}
+
+    static void register(Registry registry) {
+        registry.add("dump", 2, READ, Keys.ONE, call -> keys -> dump(keys, call.bytes(1)));
+        registry.add("dumppart", -4, READ, Keys.ONE, DumpCommands::dumpPart);
+        registry.add("restore", -4, GROW, Keys.ONE, DumpCommands::restore);
+        registry.add("restorepart", -8, GROW, Keys.ONE, DumpCommands::restorePart);
+    }
+
+    private static RedisReply dump(KeySpace keys, ByteString key) throws Rejected {
+        var stored = keys.get(key).orElse(null);
+        if (stored == null) {
+            return Replies.NIL;
+        }
+        var type = ValueTypes.of(stored);
+        var page = type == VALUE_TYPE_STRING
+                ? new ElementCodec.Page(List.of(Element.of(stored.getValue())), ByteString.EMPTY)
+                : ElementCodec.read(keys, key, type, ByteString.EMPTY, Long.MAX_VALUE, SizeLimits.OPERATION_CHANGES);
+        var payload = page.next().isEmpty() ? new Rdb(type, page.elements()).encode() : null;
+        if (payload == null || payload.size() > SizeLimits.OUTCOME) {
+            throw new RedisException("ERR the value is too large for DUMP; use 'aitta export'");
+        }
+        return Replies.bulk(payload);
+    }
+
+    private static Action restore(Invocation call) {
+        var options = restoreOptions(call);
+        long millis = nonNegative(call, 2, "TTL");
+        var key = call.bytes(1);
+        return keys -> {
+            if (!options.contains("REPLACE") && keys.get(key).isPresent()) {
+                throw new RedisException("BUSYKEY Target key name already exists.");
+            }
+            if (!Rdb.hasValidChecksum(call.bytes(3))) {
+                throw new RedisException("ERR DUMP payload version or checksum are wrong");
+            }
+            long expiresAt = options.contains("ABSTTL") ? millis : keys.expiresAt(millis);
+            var value = decode(call.bytes(3));
+            if (expiresAt != 0 && expiresAt <= keys.nowMillis()) {
+                keys.delete(key);
+            } else if (value.type() == VALUE_TYPE_STRING) {
+                checkSizes(call, value.type(), value.elements().get(0));
+                keys.put(key, value.elements().get(0).get(0), expiresAt, EVENT);
+            } else {
+                var rows = Elements.replace(keys, key, value.type(), 0);
+                rows.expireAt(expiresAt);
+                load(call, rows, value.type(), value.elements());
+            }
+            return Replies.OK;
+        };
+    }
+
+    /** IDLETIME and FREQ are checked, and have no effect because Aitta evicts no keys. */
+    private static Set<String> restoreOptions(Invocation call) {
+        var options = new HashSet<String>();
+        for (int i = 4; i < call.size(); i++) {
+            String option = call.word(i);
+            if (option.equals("IDLETIME") && call.hasAfter(i) && !options.contains("FREQ")) {
+                nonNegative(call, ++i, option);
+            } else if (option.equals("FREQ") && call.hasAfter(i) && !options.contains("IDLETIME")) {
+                if (call.integer(++i) >>> Byte.SIZE != 0) {
+                    throw new RedisException("ERR Invalid FREQ value, must be >= 0 and <= 255");
+                }
+            } else if (!option.equals("REPLACE") && !option.equals("ABSTTL")) {
+                throw RedisException.syntax();
+            }
+            options.add(option);
+        }
+        return options;
+    }
+
+    /** DUMPPART key type cursor [count]. The reply is the next cursor and the elements. The first and the last cursor are empty. */
+    private static Action dumpPart(Invocation call) {
+        var type = collectionType(call, 2);
+        long count = call.hasAfter(3) ? nonNegative(call, 4, "count") : Long.MAX_VALUE;
+        return keys -> {
+            var page = ElementCodec.read(keys, call.bytes(1), type, call.bytes(3), count, SizeLimits.FIELDS_READ);
+            var reply = Replies.array().addElements(Replies.bulk(page.next()));
+            page.elements().forEach(element -> reply.addElements(Replies.bulks(element.items())));
+            return reply.build();
+        };
+    }
+
+    /** The elements in a reply of DUMPPART. */
+    public static List<Element> elementsOf(RedisReply part) {
+        return part.getElementsList().stream()
+                .skip(1)
+                .map(element -> new Element(Lists.transform(element.getElementsList(), RedisReply::getText)))
+                .toList();
+    }
+
+    /**
+     * RESTOREPART key ttl type offset NX|REPLACE (count item ...) ..., which is idempotent. The part with offset 0 creates
+     * the key. The reply is 0 if NX has kept the key, or if a later part does not find it.
+     */
+    private static Action restorePart(Invocation call) {
+        var key = call.bytes(1);
+        long millis = nonNegative(call, 2, "TTL");
+        var type = collectionType(call, 3);
+        long offset = nonNegative(call, 4, "offset");
+        boolean ifAbsent = call.word(5).equals("NX");
+        if (!ifAbsent && !call.word(5).equals("REPLACE")) {
+            throw RedisException.syntax();
+        }
+        var elements = countedElements(call, 6);
+        return keys -> {
+            if (keys.get(key).isPresent() ? offset == 0 && ifAbsent : offset > 0) {
+                return Replies.flag(false);
+            }
+            var rows = offset == 0 ? Elements.replace(keys, key, type, millis) : call.open(keys, 1, type);
+            if (type != VALUE_TYPE_LIST || rows.size() == offset) {
+                load(call, rows, type, elements);
+            } else if (rows.size() - elements.size() < offset) {
+                throw new RedisException(
+                        "ERR the list has " + rows.size() + " elements, but this part continues at " + offset);
+            }
+            return Replies.flag(true);
+        };
+    }
+
+    private static List<Element> countedElements(Invocation call, int from) {
+        var elements = new ArrayList<Element>();
+        for (int at = from; at < call.size(); ) {
+            long count = call.integer(at++);
+            if (count < 1 || count > call.size() - at) {
+                throw RedisException.syntax();
+            }
+            elements.add(new Element(call.from(at).subList(0, (int) count)));
+            at += (int) count;
+        }
+        return elements;
+    }
+
+    private static Rdb decode(ByteString payload) {
+        try {
+            return Rdb.decode(payload);
+        } catch (IllegalArgumentException malformed) {
+            throw badData(malformed);
+        }
+    }
+
+    private static void load(Invocation call, Elements rows, ValueType type, List<Element> elements) {
+        elements.forEach(element -> checkSizes(call, type, element));
+        try {
+            ElementCodec.load(rows, type, elements, EVENT);
+        } catch (IllegalArgumentException malformed) {
+            throw badData(malformed);
+        }
+    }
+
+    private static void checkSizes(Invocation call, ValueType type, Element element) {
+        for (int i = 0; i < element.items().size(); i++) {
+            boolean isName = type == ValueType.VALUE_TYPE_HASH && i == 0;
+            int limit = isName ? call.table().getMaxNameBytes() : call.table().getMaxValueBytes();
+            if (element.get(i).size() > limit) {
+                throw RedisException.tooLarge("string", limit);
+            }
+        }
+    }
+
+    private static RedisException badData(IllegalArgumentException cause) {
+        return new RedisException("ERR Bad data format: "
+                + (cause instanceof NumberFormatException ? "a number is invalid" : cause.getMessage()));
+    }
+
+    private static ValueType collectionType(Invocation call, int position) {
+        return ValueTypes.named(call.text(position))
+                .filter(type -> type != VALUE_TYPE_STRING)
+                .orElseThrow(RedisException::syntax);
+    }
+
+    private static long nonNegative(Invocation call, int position, String what) {
+        if (call.integer(position) < 0) {
+            throw new RedisException("ERR Invalid " + what + " value, must be >= 0");
+        }
+        return call.integer(position);
+    }
+}

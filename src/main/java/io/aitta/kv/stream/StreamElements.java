@@ -1,0 +1,133 @@
+package io.aitta.kv.stream;
+
+import static com.google.common.base.Preconditions.checkArgument;
+import static io.aitta.kv.stream.StreamValue.parse;
+
+import com.google.protobuf.ByteString;
+import io.aitta.kv.Element;
+import io.aitta.kv.Elements;
+import io.aitta.proto.record.v1.StreamConsumer;
+import io.aitta.proto.record.v1.StreamDelivery;
+import io.aitta.proto.record.v1.StreamGroup;
+import io.aitta.proto.record.v1.StreamHeader;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+
+/** Translates between the rows of a {@link StreamValue} and {@link Element}s. An instance decodes one stream, in order. */
+public final class StreamElements {
+    /** In the name of a group's row, the position of the letter after the group's number. */
+    private static final int KIND = 1 + Long.BYTES;
+
+    private final Map<Long, ByteString> groupNames = new HashMap<>();
+
+    /** Prepares for decoding from a row on, without those before it. */
+    public void skipTo(Elements rows, ByteString name) {
+        if (Elements.ORDER.compare(name, StreamValue.GROUPS) > 0) {
+            new StreamValue(rows).forEachNamed(StreamValue.GROUPS, this::group);
+        }
+    }
+
+    /** Empty for a row that loading creates by itself. */
+    public Optional<Element> decode(ByteString name, ByteString row) {
+        if (name.isEmpty() || name.startsWith(StreamValue.ENTRIES)) {
+            return entryId(name).map(id -> Element.of("entry", id).and(StreamValue.fieldsIn(row)));
+        }
+        if (name.startsWith(StreamValue.GROUPS)) {
+            return Optional.of(group(name.substring(1), row));
+        }
+        var group = groupNames.get(Elements.numberAt(name, 1, Long.BYTES));
+        return switch (name.byteAt(KIND)) {
+            case 'c' ->
+                Optional.of(parse(StreamConsumer.parser(), row))
+                        .map(consumer -> Element.of(
+                                "consumer",
+                                group,
+                                name.substring(KIND + 1),
+                                consumer.getSeenMillis(),
+                                consumer.getActiveMillis()));
+            case 'p' ->
+                Optional.of(parse(StreamDelivery.parser(), row))
+                        .map(sent -> Element.of(
+                                "pending",
+                                group,
+                                StreamId.decode(name),
+                                sent.getConsumer(),
+                                sent.getMillis(),
+                                sent.getCount()));
+            default -> Optional.empty();
+        };
+    }
+
+    private Element group(ByteString name, ByteString row) {
+        var group = parse(StreamGroup.parser(), row);
+        groupNames.put(group.getNumber(), name);
+        return Element.of("group", name, StreamId.decode(group.getLastId()), group.getEntriesRead());
+    }
+
+    /** The id as text, if the row is an entry. */
+    public static Optional<ByteString> entryId(ByteString name) {
+        return name.startsWith(StreamValue.ENTRIES)
+                ? Optional.of(ByteString.copyFromUtf8(StreamId.decode(name).toString()))
+                : Optional.empty();
+    }
+
+    public static Element state(ByteString metadata) {
+        var header = parse(StreamHeader.parser(), metadata);
+        return Element.of(
+                "state",
+                StreamId.decode(header.getLastId()),
+                header.getEntriesAdded(),
+                StreamId.decode(header.getMaxDeletedId()));
+    }
+
+    public static long length(ByteString metadata) {
+        return parse(StreamHeader.parser(), metadata).getEntries().getSize();
+    }
+
+    /** @throws IllegalArgumentException if the element is malformed, or does not fit the earlier ones */
+    public static void load(StreamValue stream, Element element) {
+        switch (element.text(0)) {
+            case "entry" -> loadEntry(stream, id(element, 1), element);
+            case "group" ->
+                stream.group(element.get(1))
+                        .orElseGet(() -> stream.createGroup(element.get(1)))
+                        .moveTo(id(element, 2), element.number(3));
+            case "consumer" -> {
+                var consumer = groupOf(stream, element).consumerOrNew(element.get(2), 0);
+                consumer.touch(element.number(4), true);
+                consumer.touch(element.number(3), false);
+            }
+            case "pending" ->
+                groupOf(stream, element)
+                        .consumerOrNew(element.get(3), element.number(4))
+                        .assign(id(element, 2), element.number(4), element.number(5));
+            case "state" -> {
+                checkArgument(
+                        !stream.lastId().isAfter(id(element, 1))
+                                && element.number(2) >= stream.entries().size(),
+                        "a stream's state does not fit its entries");
+                stream.setHistory(id(element, 1), element.number(2), id(element, 3));
+            }
+            default -> throw new IllegalArgumentException("a stream has no such kind of element");
+        }
+    }
+
+    private static void loadEntry(StreamValue stream, StreamId id, Element entry) {
+        var fields = entry.from(2);
+        checkArgument(!fields.isEmpty() && fields.size() % 2 == 0, "an entry needs fields with values");
+        if (id.isAfter(stream.lastId())) {
+            stream.add(id, fields);
+        } else {
+            checkArgument(stream.fieldsOf(id).equals(Optional.of(fields)), "a stream's entries are out of order");
+        }
+    }
+
+    private static ConsumerGroup groupOf(StreamValue stream, Element element) {
+        return stream.group(element.get(1)).orElseThrow(() -> new IllegalArgumentException("a group is missing"));
+    }
+
+    private static StreamId id(Element element, int position) {
+        return StreamId.of(element.text(position));
+    }
+}

@@ -6,6 +6,7 @@ import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.DropTableRequest;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.ListTablesRequest;
+import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.testkit.AittaExtension;
 import java.util.Set;
@@ -69,6 +70,21 @@ public abstract class SingleNodeFixture {
                         .setPartitions(partitions)
                         .build());
         return aitta.client().table(name);
+    }
+
+    /** Returns when all partitions have a primary. */
+    protected static void splitTable(String name, int partitions) {
+        var admin = aitta.client().admin();
+        admin.splitTable(SplitTableRequest.newBuilder()
+                .setName(name)
+                .setPartitions(partitions)
+                .build());
+        Await.until(
+                "the splits are done",
+                () -> partitions
+                        == admin.getTopology(GetTopologyRequest.getDefaultInstance()).getPartitionsList().stream()
+                                .filter(partition -> partition.getTable().equals(name) && partition.getTerm() > 0)
+                                .count());
     }
 
     protected static void dropTable(String name) {

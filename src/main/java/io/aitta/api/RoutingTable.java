@@ -23,7 +23,6 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.OptionalInt;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -56,8 +55,6 @@ public final class RoutingTable {
         for (var partition : topology.getPartitionsList()) {
             TableRoutes routes = tables.get(partition.getTable());
             if (routes != null && partition.getPartition() < routes.routes.length) {
-                routes.parents[partition.getPartition()] =
-                        partition.hasParent() ? OptionalInt.of(partition.getParent()) : OptionalInt.empty();
                 partition.getReplicasList().stream()
                         .filter(replica -> replica.getRole() != Role.ROLE_LEARNER && isReachable(replica.getNode()))
                         .min(Comparator.comparing((Replica replica) -> replica.getRole() != Role.ROLE_PRIMARY))
@@ -188,7 +185,6 @@ public final class RoutingTable {
         private final PartitionId[] ids;
         private final PartitionRoute[] routes;
         private final String[] entryNodes;
-        private final OptionalInt[] parents;
 
         private TableRoutes(int clusterHash, long knownEpoch, Table table, SlotMap slots) {
             this.clusterHash = clusterHash;
@@ -198,7 +194,6 @@ public final class RoutingTable {
             this.ids = new PartitionId[table.getPartitions()];
             this.routes = new PartitionRoute[table.getPartitions()];
             this.entryNodes = new String[table.getPartitions()];
-            this.parents = new OptionalInt[table.getPartitions()];
             for (int i = 0; i < ids.length; i++) {
                 ids[i] = new PartitionId(table.getName(), table.getCreatedEpoch(), i);
             }
@@ -242,11 +237,6 @@ public final class RoutingTable {
         /** The partitions that own any of these slots, in the order of their slots. */
         public IntStream partitionsIn(SlotRange range) {
             return slots.partitions().filter(partition -> slotsOf(partition).overlaps(range));
-        }
-
-        /** The partition from which another was split; empty if that was created with the table. */
-        public OptionalInt parentOf(int partition) {
-            return parents[partition];
         }
 
         /**

@@ -71,14 +71,8 @@ public final class ReadFreshness {
     }
 
     public ReadLevel of(int partition) {
-        if (table == null || level == ReadLevel.STRONG) {
-            return level;
-        }
-        // A replica of a child that has applied nothing still waits for the parent's data.
-        boolean isChild =
-                partition >= table.partitions() || table.parentOf(partition).isPresent();
-        long index = seen.getOrDefault(partition, isChild ? 1L : 0L);
-        return index == 0 ? level : new ReadLevel.Session(index);
+        Long index = seen.get(partition);
+        return index == null || level == ReadLevel.STRONG ? level : new ReadLevel.Session(index);
     }
 
     /** The same requirements for a read that is redirected by newer routes. */

@@ -67,7 +67,7 @@ class WatchTest {
         Eventually.holds(() -> assertThat(watcher.epochs()).containsExactly(3L));
         // The topologies are so large that the connection's window and buffers hold only a few of them.
         for (long epoch = 4; epoch <= 300; epoch++) {
-            open.topology.publish(FakeTopology.of(epoch, "default", 2_000));
+            open.topology.publish(FakeTopology.of(epoch, "t".repeat(256), 256));
         }
         watcher.request(1_000);
         Eventually.holds(() -> assertThat(watcher.epochs()).endsWith(300L));

@@ -5,20 +5,25 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import io.aitta.api.Eventually;
+import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.KeyRange;
 import io.aitta.client.SetOptions;
+import io.aitta.proto.v1.CreateTableRequest;
+import io.aitta.proto.v1.ErrorReason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -28,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Checks with random writes and backups that a restore gives exactly the earlier content. */
+/** Checks with random writes, splits and backups that a restore gives exactly the earlier content. */
 @Timeout(60)
 @Tag("slow")
 class BackupPropertyTest extends BackupFixture {
@@ -36,6 +41,7 @@ class BackupPropertyTest extends BackupFixture {
     private static final int BACKUPS = 3;
     private static final int WRITES_BETWEEN_BACKUPS = 24;
     private static final int WRITES_BETWEEN_POINTS_IN_TIME = 9;
+    private static final int WRITES_BETWEEN_SPLITS = 10;
     /** Restores happen this much later, by the cluster's clock, so some keys have expired. */
     private static final int HOURS_LATER = 2;
 
@@ -59,6 +65,9 @@ class BackupPropertyTest extends BackupFixture {
         while (backups.size() < BACKUPS) {
             for (int i = 1; i <= WRITES_BETWEEN_BACKUPS; i++) {
                 write(random);
+                if (seed > 1 && i % WRITES_BETWEEN_SPLITS == 0 && !backups.isEmpty()) {
+                    splitTable("t", partitions() + 2);
+                }
                 if (!trims && !backups.isEmpty() && i % WRITES_BETWEEN_POINTS_IN_TIME == 0) {
                     pointsInTime.put(pointInTime(), content("t"));
                 }
@@ -99,6 +108,46 @@ class BackupPropertyTest extends BackupFixture {
                 .hasMessageContaining("partition");
     }
 
+    /** The topology that the backup has fetched is outdated when the partitions are read. */
+    @Test
+    void splitsDuringBackupsLoseNoKeysAndKeepThemIncremental() throws IOException {
+        IntStream.range(0, 60).forEach(i -> put("t", "key-" + i, "old"));
+        for (int goal : List.of(4, 14)) {
+            var isDue = new AtomicBoolean(true);
+            source.fault = (partition, number) -> {
+                if (partition == 0 && isDue.getAndSet(false)) {
+                    splitTable("t", goal);
+                    table.deleteRange(KeyRange.between(
+                                    ByteString.copyFromUtf8("key-1"), ByteString.copyFromUtf8("key-2")))
+                            .await();
+                    throw new AittaException.Unavailable(ErrorReason.NO_PRIMARY, "read it again");
+                }
+            };
+            assertThat(filesOf(backup())).allMatch(file -> file.holdsAllData() == (goal == 4));
+            assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).containsAllEntriesOf(content("t"));
+            IntStream.range(10, 30).forEach(i -> put("t", "key-" + i, "new"));
+        }
+        assertThat(filesOf(backup())).hasSize(14).noneMatch(Manifest.PartitionFile::holdsAllData);
+        assertThat(restored(OptionalInt.empty(), OptionalLong.empty(), 2)).isEqualTo(content("t"));
+    }
+
+    @Test
+    void aRestoreKeepsTheKindOfEachTable() throws IOException {
+        aitta.client()
+                .admin()
+                .createTable(CreateTableRequest.newBuilder()
+                        .setName("single")
+                        .setSinglePartition(true)
+                        .build());
+        createTable("sharded", 1);
+        backup();
+        dropTable("single");
+        dropTable("sharded");
+        new Restore(new BackupDirectory(root), target, Restore.Options.DEFAULT, state -> {}).run();
+        assertThat(target.table("single").orElseThrow().getSharded()).isFalse();
+        assertThat(target.table("sharded").orElseThrow().getSharded()).isTrue();
+    }
+
     private void write(Random random) {
         var key = key(random);
         var other = key(random);
@@ -127,7 +176,7 @@ class BackupPropertyTest extends BackupFixture {
 
     /** Returns the node's time of the last write, and waits until further writes get a later one. */
     private long pointInTime() {
-        long millis = IntStream.range(0, PARTITIONS)
+        long millis = IntStream.range(0, partitions())
                 .mapToObj(partition -> records("t", partition))
                 .mapToLong(records -> records.get(records.size() - 1).getEnd().getTimestampMillis())
                 .max()
@@ -136,8 +185,19 @@ class BackupPropertyTest extends BackupFixture {
         return millis;
     }
 
-    private void backup() throws IOException {
-        new BackupCreator(new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
+    private List<Manifest.PartitionFile> filesOf(Manifest backup) {
+        return backup.table("t", target.table("t").orElseThrow().getCreatedEpoch())
+                .orElseThrow()
+                .files();
+    }
+
+    private int partitions() {
+        return target.table("t").orElseThrow().getPartitions();
+    }
+
+    private Manifest backup() throws IOException {
+        return new BackupCreator(
+                        new BackupDirectory(root), source, BackupCreator.Options.DEFAULT, state -> {}, trouble -> {})
                 .run();
     }
 

@@ -1,6 +1,9 @@
 package io.aitta.api.redis;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.aitta.Await;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class BlockingTest extends RedisNodeFixture {
@@ -42,5 +45,20 @@ class BlockingTest extends RedisNodeFixture {
         expect(unblocked, "null");
 
         expect(send(client, "RPUSH q 1", "BLPOP q 0"), "1", "[q, 1]");
+    }
+
+    @Test
+    void anEntryWakesAllReadersButOneConsumerOfAGroup() {
+        expect(send(client, "XADD s 1-0 f old", "XGROUP CREATE s g $"), "1-0", "OK");
+        var readers = List.of(
+                blocked("XREAD BLOCK 0 STREAMS s $"),
+                blocked("XREAD BLOCK 0 STREAMS s 1-0"),
+                blocked("XREADGROUP GROUP g first BLOCK 0 STREAMS s >"));
+        var second = blocked("XREADGROUP GROUP g second BLOCK 0 STREAMS s >");
+
+        client.call("XADD", "s", "2-0", "f", "new");
+        readers.forEach(reader -> expect(reader, "[[s, [[2-0, [f, new]]]]]"));
+        client.call("DEL", "s");
+        assertThat((String) second.reply()).startsWith("-NOGROUP");
     }
 }

@@ -31,7 +31,7 @@ import org.apache.pekko.actor.typed.pubsub.Topic;
  * So each node subscribes once, when it starts, and acknowledges what it gets. A sender has one batch in flight, and
  * repeats it until all have acknowledged it.
  */
-public final class Broadcaster {
+public final class Broadcaster implements Publisher {
     private static final long MAX_QUEUED_BYTES = Runtime.getRuntime().maxMemory() / 16;
     private static final int MESSAGE_OVERHEAD_BYTES = 256;
     private static final int BATCH_BYTES = 256 << 10;
@@ -135,7 +135,7 @@ public final class Broadcaster {
         return send.total();
     }
 
-    /** Sends what a committed write to a table has published. Completes when all of it is delivered. */
+    @Override
     public CompletableFuture<?> publish(String table, List<Publication> publications) {
         var last = CompletableFuture.completedFuture(0);
         for (var publication : publications) {

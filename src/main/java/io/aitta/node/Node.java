@@ -402,6 +402,7 @@ final class Node implements AutoCloseable {
                 new GrpcServer.Services(
                         router,
                         changes,
+                        broadcaster,
                         routing,
                         admin,
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),

@@ -58,6 +58,7 @@ public final class OpenServer implements AutoCloseable {
         var services = new GrpcServer.Services(
                 partitions,
                 changes,
+                Publisher.NONE,
                 new Routing(topology),
                 admin.service,
                 OpenServer::httpService,

@@ -6,6 +6,7 @@ import com.google.protobuf.Message;
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.Publisher;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
 import io.aitta.api.watch.BackupService;
@@ -92,6 +93,7 @@ public final class GrpcServer {
     public record Services(
             PartitionAccess partitions,
             ChangeAccess changes,
+            Publisher publisher,
             Routing routing,
             Function<Call, Admin> admin,
             Function<Call, Http> http,
@@ -117,7 +119,12 @@ public final class GrpcServer {
         services.metrics()
                 .requests()
                 .setKnownTables(name -> services.routing().now().hasTable(name));
-        var kv = KvService.factory(services.partitions(), services.changes(), services.routing(), admission.limits());
+        var kv = KvService.factory(
+                services.partitions(),
+                services.changes(),
+                services.publisher(),
+                services.routing(),
+                admission.limits());
         var rpcs = bind(services, kv, recorder);
         var pipelineCalls = new PipelineCalls(rpcs, kv, services.partitions(), settings, recorder);
         var served = rpcs.stream()

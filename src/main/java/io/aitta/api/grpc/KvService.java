@@ -1,6 +1,7 @@
 package io.aitta.api.grpc;
 
 import io.aitta.api.Call;
+import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
 import io.aitta.api.keys.BatchService;
 import io.aitta.api.keys.ExpiryClock;
@@ -86,14 +87,18 @@ record KvService(
         Call call)
         implements Kv {
     static Function<Call, KvService> factory(
-            PartitionAccess partitions, ChangeAccess changes, Routing routing, LimitSettings limits) {
+            PartitionAccess partitions,
+            ChangeAccess changes,
+            Publisher publisher,
+            Routing routing,
+            LimitSettings limits) {
         var validator = new RequestValidator(limits);
         var clock = new ExpiryClock(partitions);
         var reads = new Reads(routing, validator, clock);
         var writes = new Writes(routing, validator);
         var transactions = new Transactions(routing, validator);
         var batches = new BatchService(partitions, routing, validator, clock);
-        var redis = new RedisCalls(partitions, routing, validator);
+        var redis = new RedisCalls(partitions, routing, validator, publisher);
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator);

@@ -4,6 +4,7 @@ import com.google.common.base.Ascii;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
 import io.aitta.api.Routing.Target;
 import io.aitta.api.RoutingTable.TableRoutes;
@@ -21,6 +22,7 @@ import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
 import io.aitta.proto.record.v1.Outcome;
+import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -28,6 +30,7 @@ import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExecuteResponse;
 import io.aitta.proto.v1.RedisReply;
 import io.aitta.proto.v1.ResponseHeader;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -39,12 +42,17 @@ import java.util.concurrent.ThreadLocalRandom;
  * Runs Redis data commands for gRPC clients. Unlike the Redis port, it has nothing to plan: a command is always one
  * operation, so that the client's session covers it, and the client fetches the further parts of a large reply.
  */
-public record RedisCalls(PartitionAccess partitions, Routing routing, RequestValidator checks, ScriptRegistry scripts) {
+public record RedisCalls(
+        PartitionAccess partitions,
+        Routing routing,
+        RequestValidator checks,
+        Publisher publisher,
+        ScriptRegistry scripts) {
     /** An error can quote an argument, and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
-    public RedisCalls(PartitionAccess partitions, Routing routing, RequestValidator checks) {
-        this(partitions, routing, checks, new ScriptRegistry(partitions));
+    public RedisCalls(PartitionAccess partitions, Routing routing, RequestValidator checks, Publisher publisher) {
+        this(partitions, routing, checks, publisher, new ScriptRegistry(partitions));
     }
 
     /** Whether a request needs the permission to write. */
@@ -131,13 +139,23 @@ public record RedisCalls(PartitionAccess partitions, Routing routing, RequestVal
         if (command.isRead()) {
             return read(target, GetOperation.newBuilder().setRedis(redis).build(), freshness, call);
         }
+        return write(target, operation, call);
+    }
+
+    private CompletionStage<ExecuteResponse> write(Target target, byte[] operation, Call call) {
+        var published = new ArrayList<Publication>(0);
         return new PartitionRequest.Write<>(
                         target,
                         operation,
                         Acknowledgement.QUORUM,
                         Outcome.getDefaultInstance(),
-                        (position, outcome) -> response(position, outcome.getRedis()))
-                .send(partitions, call);
+                        (position, outcome) -> {
+                            published.addAll(outcome.getPublishedList());
+                            return response(position, outcome.getRedis());
+                        })
+                .send(partitions, call)
+                .thenCompose(response ->
+                        publisher.publish(target.table().name(), published).thenApply(sent -> response));
     }
 
     private CompletionStage<ExecuteResponse> read(Target target, GetOperation get, ReadFreshness freshness, Call call) {

@@ -81,7 +81,7 @@ final class Client {
     RoutingTable routes;
 
     boolean isClosing;
-    /** Accounts for the reply data that the running {@link Plan.Alone} collects. Any thread may add to it. */
+    /** Accounts for the reply data that the running {@link Plan.Async} collects. Any thread may add to it. */
     Reservation collected = Reservation.NONE;
 
     /** Null if there is no transaction. */

@@ -393,8 +393,8 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
                 respond(run, reply);
             } else if (plan instanceof Plan.Keyed keyed) {
                 begin(run, keyed);
-            } else if (plan instanceof Plan.Alone alone) {
-                await(run, alone.work());
+            } else if (plan instanceof Plan.Async async) {
+                await(run, async.work());
             } else if (plan instanceof Waiter waiter) {
                 leave(run);
                 hold(run, waiter.heapBytes());

@@ -74,7 +74,7 @@ final class Databases {
                 .setName(table)
                 .setSinglePartition(true)
                 .build();
-        return new Plan.Alone(() -> services.admin()
+        return new Plan.Async(() -> services.admin()
                 .createTable(create)
                 .handle((created, failure) -> {
                     if (failure == null) {

@@ -31,7 +31,7 @@ final class HashScans {
         // Another node has the position. The page may overlap with pipelined writes, as any page after the first may.
         var level = request.client.readLevel;
         var pinned = request.in(request.table());
-        return new Plan.Alone(() -> found.thenApply(from -> scan(pinned, options, scope, from))
+        return new Plan.Async(() -> found.thenApply(from -> scan(pinned, options, scope, from))
                 .thenCompose(page -> services.runner()
                         .run(page.steps(), level, services.deadline())
                         .thenApply(done -> (Reply) page.next())));

@@ -10,7 +10,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** The result of parsing a command: its {@link Reply}, or the work needed to produce it. */
-sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone, Waiter {
+sealed interface Plan permits Reply, Plan.Keyed, Plan.Async, Waiter {
     /**
      * Reads and writes of keys. Steps in different partitions run concurrently, those in one partition in order.
      *
@@ -45,8 +45,7 @@ sealed interface Plan permits Reply, Plan.Keyed, Plan.Alone, Waiter {
     }
 
     /**
-     * Work that must not overlap with other commands. Earlier ones complete before it starts, and later ones wait for
-     * it.
+     * Any other asynchronous work. {@link Command#alone} decides whether other commands may overlap with it.
      */
-    record Alone(Supplier<CompletionStage<Reply>> work) implements Plan {}
+    record Async(Supplier<CompletionStage<Reply>> work) implements Plan {}
 }

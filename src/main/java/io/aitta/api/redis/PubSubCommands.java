@@ -17,7 +17,7 @@ final class PubSubCommands {
     /** Replies with the number of receivers in the cluster, when all nodes have the message. */
     static Plan publish(Request request) {
         var message = Broadcast.newBuilder().setTable(request.client.table).setPublication(Publications.of(request));
-        return new Plan.Alone(() -> send(request, message));
+        return new Plan.Async(() -> send(request, message));
     }
 
     private static CompletableFuture<Reply> send(Request request, Broadcast.Builder message) {
@@ -30,7 +30,7 @@ final class PubSubCommands {
     static Plan subscribe(Request request, Kind kind) {
         var services = request.services;
         request.from(1).forEach(Publications::channel);
-        return new Plan.Alone(() -> {
+        return new Plan.Async(() -> {
             var confirmations = new ArrayList<Reply>();
             for (var name : request.from(1)) {
                 services.subscriptions().add(request.client, kind, name);
@@ -110,7 +110,7 @@ final class PubSubCommands {
 
     private static Plan countSubscribers(Request request, boolean sharded) {
         var query = Broadcast.newBuilder().setTable(request.client.table);
-        return new Plan.Alone(() -> {
+        return new Plan.Async(() -> {
             var elements = new ArrayList<CompletableFuture<Reply>>();
             for (var name : request.from(2)) {
                 var channel = Publication.newBuilder()

@@ -64,7 +64,7 @@ final class ScanCommands {
         var options = ScanOptions.read(request, 2, false);
         long cursor = ScanOptions.cursor(request, 1);
         String scope = request.table().id(0).toString();
-        return new Plan.Alone(() -> request.services
+        return new Plan.Async(() -> request.services
                 .cursors()
                 .find(scope, cursor, true)
                 .thenCompose(from -> scan(request, options, scope, from)));
@@ -107,7 +107,7 @@ final class ScanCommands {
         var walk = candidates(request, pattern, Position.START);
         var found = new ArrayList<ByteString>();
         var bytes = new AtomicLong();
-        return new Plan.Alone(() -> repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
+        return new Plan.Async(() -> repeatWhile(() -> !walk.hasEnded(), () -> read(request, walk, MAX_ROWS)
                         .thenAccept(rows -> {
                             for (Row row : rows) {
                                 if (pattern.isAll() || pattern.matches(row.key().toByteArray())) {
@@ -126,7 +126,7 @@ final class ScanCommands {
                 request, Glob.ALL, new Position(ThreadLocalRandom.current().nextInt(KeyHash.BUCKETS), null, 0));
         var all = candidates(request, Glob.ALL, Position.START);
         var found = new ArrayList<Row>();
-        return new Plan.Alone(() -> repeatWhile(() -> found.isEmpty() && !all.hasEnded(), () -> read(
+        return new Plan.Async(() -> repeatWhile(() -> found.isEmpty() && !all.hasEnded(), () -> read(
                                 request, rest.hasEnded() ? all : rest, RANDOM_ROWS)
                         .thenAccept(found::addAll))
                 .thenApply(done -> found.isEmpty()
@@ -167,7 +167,7 @@ final class ScanCommands {
     }
 
     static Plan size(Request request) {
-        return new Plan.Alone(() -> count(request).thenApply(Reply::integer));
+        return new Plan.Async(() -> count(request).thenApply(Reply::integer));
     }
 
     /** Counts the keys of the client's table. For large partitions the count is an estimate. */

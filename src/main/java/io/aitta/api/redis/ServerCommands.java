@@ -157,7 +157,7 @@ final class ServerCommands {
                 .setName(table)
                 .setOptions(TableOptions.newBuilder().setKeyspaceEvents(flags))
                 .build();
-        return new Plan.Alone(() -> services.admin().alterTable(alter).thenCompose(altered -> {
+        return new Plan.Async(() -> services.admin().alterTable(alter).thenCompose(altered -> {
             services.permissions().auditChange(request, AuditLog.text(alter));
             return services.notifications()
                     .refresh()
@@ -170,7 +170,7 @@ final class ServerCommands {
 
     static Plan info(Request request) {
         var info = new ServerInfo(request);
-        return new Plan.Alone(() -> info.sections().thenApply(text -> to -> to.verbatim(text)));
+        return new Plan.Async(() -> info.sections().thenApply(text -> to -> to.verbatim(text)));
     }
 
     static Plan time(Request request) {

@@ -48,7 +48,7 @@ final class TransactionCommands {
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
     static Plan watch(Request request) {
         var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1)).byKey();
-        return new Plan.Alone(() -> request.services
+        return new Plan.Async(() -> request.services
                 .runner()
                 .runAll(reads, ReadLevel.STRONG, request.services.deadline())
                 .thenApply(done -> {
@@ -137,7 +137,7 @@ final class TransactionCommands {
             } catch (RuntimeException rejected) {
                 return error(rejected);
             }
-            if (plan instanceof Reply || plan instanceof Plan.Alone && command.command.keys() == Keys.NONE) {
+            if (plan instanceof Reply || plan instanceof Plan.Async && command.command.keys() == Keys.NONE) {
                 return plan;
             }
             if (!(plan instanceof Plan.Keyed keyed)
@@ -179,15 +179,15 @@ final class TransactionCommands {
                     next += count;
                 } else {
                     replies.add(
-                            part instanceof Plan.Alone async
+                            part instanceof Plan.Async async
                                     ? start(async)
                                     : CompletableFuture.completedFuture((Reply) part));
                 }
             }
-            return new Plan.Alone(() -> Reply.arrayWhenDone(replies));
+            return new Plan.Async(() -> Reply.arrayWhenDone(replies));
         }
 
-        private static CompletableFuture<Reply> start(Plan.Alone plan) {
+        private static CompletableFuture<Reply> start(Plan.Async plan) {
             return CompletableFuture.completedFuture(plan.work())
                     .thenCompose(Supplier::get)
                     .exceptionally(Transaction::error);

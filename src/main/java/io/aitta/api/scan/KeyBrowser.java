@@ -3,6 +3,7 @@ package io.aitta.api.scan;
 import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
+import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
@@ -39,7 +40,7 @@ public final class KeyBrowser {
     private final RedisCalls redis;
 
     public KeyBrowser(PartitionAccess partitions, Routing routing, LimitSettings limits) {
-        this.redis = new RedisCalls(partitions, routing, new RequestValidator(limits));
+        this.redis = new RedisCalls(partitions, routing, new RequestValidator(limits), Publisher.NONE);
         this.scans = new ScanService(partitions, routing, limits);
     }
 

@@ -8,6 +8,7 @@ import io.aitta.api.FakeChanges;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
+import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
 import io.aitta.api.TestCalls;
 import io.aitta.api.admin.FakeAdmin;
@@ -57,6 +58,7 @@ class GrpcServerTest {
         var services = new GrpcServer.Services(
                 new FakePartitions(),
                 new FakeChanges(),
+                Publisher.NONE,
                 new Routing(new FakeTopology()),
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
                 OpenServer::httpService,

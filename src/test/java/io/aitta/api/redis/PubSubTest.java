@@ -31,6 +31,16 @@ class PubSubTest extends RedisNodeFixture {
 
     @Test
     @Tag("slow")
+    void scriptsAndGrpcClientsPublish() {
+        var subscriber = connect();
+        subscriber.call("SUBSCRIBE", "c");
+        client.call("EVAL", "redis.call('publish', 'c', 'first') redis.call('publish', 'c', 'second')", "0");
+        aitta.client().table(table).execute("PUBLISH", "c", "third").join();
+        expect(subscriber, "[message, c, first]", "[message, c, second]", "[message, c, third]");
+    }
+
+    @Test
+    @Tag("slow")
     void aSubscriberThatDoesNotReadIsDisconnectedAndOthersMissNothing() {
         connect().call("SUBSCRIBE", "flood");
         var reader = connect();

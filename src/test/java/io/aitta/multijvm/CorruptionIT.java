@@ -8,8 +8,9 @@ import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaFuture;
 import io.aitta.client.AittaTable;
+import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
-import io.aitta.proto.record.v1.GetOperation;
+import io.aitta.kv.SlotRanges;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.storage.journal.OfflineJournal;
 import io.aitta.storage.rocksdb.BitRot;
@@ -251,8 +252,8 @@ class CorruptionIT {
     private static String aKeyOf(RocksStore store, PartitionId partition) {
         for (int i = 0; i < KEYS; i++) {
             String key = "key " + i;
-            var get = GetOperation.newBuilder().setKey(Load.bytes(key)).build();
-            if (store.replica(partition).get(List.of(get), 0).get(0).hasValue()) {
+            if (SlotRanges.of(store.replica(partition).applyState())
+                    .contains(KeyHash.slotOf(Load.bytes(key).toByteArray()))) {
                 return key;
             }
         }

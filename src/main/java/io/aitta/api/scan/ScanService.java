@@ -40,6 +40,9 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
      */
     private static final int STREAM_PAGE_BYTES = 128 << 10;
 
+    /** An ordered page below this size is filled up, which saves the client a request. */
+    private static final int SHORT_PAGE_BYTES = 32 << 10;
+
     private static final int PAGE_ROWS = 8_192;
     static final int ENTRY_OVERHEAD_BYTES = 160;
     /** The maximum number of reads for a page. If none has found a key, the page is empty and only moves the cursor. */
@@ -173,7 +176,14 @@ public record ScanService(PartitionAccess partitions, Routing routing, LimitSett
                     bytesLeft -= row.bytes();
                 }
                 boolean isCut = !rows.hasEnded() && rows.cursor().after() != null && !entries.isEmpty();
-                if (rows.hasEnded() || isCut || rowsLeft <= 0 || bytesLeft <= 0 || reads >= MAX_READS) {
+                // A merge also ends early if one partition has most of the next keys.
+                boolean isShortMerge =
+                        isCut && rows.cursor().snapshot().isEmpty() && chargedBytes + bytes < SHORT_PAGE_BYTES;
+                if (rows.hasEnded()
+                        || isCut && !isShortMerge
+                        || rowsLeft <= 0
+                        || bytesLeft <= 0
+                        || reads >= MAX_READS) {
                     return finish();
                 }
                 chargedBytes += bytes;

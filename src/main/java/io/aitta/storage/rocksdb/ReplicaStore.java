@@ -61,7 +61,6 @@ public interface ReplicaStore {
 
     /**
      * Serves gets as of one point in time, in order. Values that expired at or before {@code nowMillis} are absent.
-     * The outcomes are valid only for keys that the replica still owns after the call.
      *
      * @throws io.aitta.kv.WrongPartition if the replica does not own a key at that time
      * @throws StoreException if a value is corrupt

@@ -48,6 +48,19 @@ class KeyBrowserTest {
     }
 
     @Test
+    void an_ordered_page_is_full_even_if_one_partition_has_all_keys() {
+        put("{t}", 70, "v");
+        assertThat(page(BrowseKeysRequest.newBuilder()
+                                .setTable("default")
+                                .setOrdered(true)
+                                .setLimit(50))
+                        .getKeysList())
+                .extracting(BrowsedKey::getKey)
+                .hasSize(50)
+                .isSorted();
+    }
+
+    @Test
     void a_page_has_a_hundred_keys_at_most() {
         put("k", 150, "v");
         assertThat(page(BrowseKeysRequest.newBuilder().setTable("default")).getKeysCount())

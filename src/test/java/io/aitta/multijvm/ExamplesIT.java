@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -20,6 +21,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Installs the programs of {@code examples/} as a reader would, runs them on a real cluster and checks their output. They
@@ -47,10 +50,7 @@ class ExamplesIT {
 
     @Test
     void theTourInJavaScriptCanBeginAtAnyNodeAndBeRepeated() throws IOException {
-        needs("node", "--version");
-        needs("npm", "--version");
-        var example = copy(Path.of("examples", "javascript"));
-        install("npm", "--prefix", example.toString(), "ci", "--no-audit", "--no-fund", "--fetch-retries=1");
+        var example = installedByNpm(Path.of("examples", "javascript"));
         var program = example.resolve("example.js").toString();
         var cluster = stage.shared(Cluster.Plan.of(3));
         for (var node : List.of(cluster.node(1), cluster.node(2))) {
@@ -59,8 +59,38 @@ class ExamplesIT {
     }
 
     @Test
-    void theLockFileOfJavaScriptNamesNoRegistry() throws IOException {
-        assertThat(Files.readString(Path.of("examples", "javascript", "package-lock.json")))
+    void bullMqLosesNoJobWhilePrimariesAreKilled() throws IOException {
+        var example = installedByNpm(Path.of("examples", "bullmq"));
+        var command =
+                new ArrayList<>(List.of("node", example.resolve("failover.js").toString()));
+        command.addAll(Program.command());
+
+        var result = run(command.toArray(String[]::new));
+
+        stage.say("%s", result.out());
+        assertThat(result.status()).as(result.err()).isZero();
+        assertThat(result.out().lines())
+                .filteredOn(line -> line.startsWith("kill -9 of the primary"))
+                .hasSize(2);
+        assertThat(result.lastLine()).startsWith("10000 accepted, 10000 completed, 0 lost");
+    }
+
+    @Test
+    void redisLibrariesWorkThroughDifferentNodes() throws IOException {
+        var clients = installedByNpm(Path.of("src", "test", "resources", "redis-client"));
+        var command =
+                new ArrayList<>(List.of("node", clients.resolve("libraries.js").toString()));
+        stage.shared(Cluster.Plan.of(3))
+                .nodes()
+                .forEach(node -> command.add(node.address + ":" + node.ports().redis()));
+
+        assertPrinted(run(command.toArray(String[]::new)), List.of("redlock", "rate-limiter-flexible", "bee-queue"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"examples/javascript", "examples/bullmq", "src/test/resources/redis-client"})
+    void lockFilesNameNoRegistry(String directory) throws IOException {
+        assertThat(Files.readString(Path.of(directory, "package-lock.json")))
                 .contains("\"integrity\"")
                 .doesNotContain("\"resolved\"", "://registry");
     }
@@ -126,6 +156,14 @@ class ExamplesIT {
     }
 
     // ---- installing and running ----------------------------------------------------------------------------------
+
+    private static Path installedByNpm(Path source) throws IOException {
+        needs("node", "--version");
+        needs("npm", "--version");
+        var copy = copy(source);
+        install("npm", "--prefix", copy.toString(), "ci", "--no-audit", "--no-fund", "--fetch-retries=1");
+        return copy;
+    }
 
     /** Copies the files of a project directory, without its subdirectories, to the same path below {@link #HOME}. */
     private static Path copy(Path source) throws IOException {

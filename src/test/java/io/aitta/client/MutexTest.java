@@ -72,6 +72,7 @@ class MutexTest extends SingleNodeFixture {
     }
 
     @Test
+    @Tag("slow")
     void aSlowResponseDoesNotMakeAFreeLockLookTaken() throws Exception {
         try (var proxy = new GrpcProxy(aitta.endpoint());
                 var other = proxy.connect()) {

@@ -11,6 +11,7 @@ import io.aitta.node.security.AuditLog;
 import io.aitta.node.security.Authorizer;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.node.security.Quotas;
+import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.GetRequest;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.PipelineCall;
@@ -29,6 +30,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -120,6 +122,13 @@ class ServerLimitsTest {
         rejected.with(Code.RESOURCE_EXHAUSTED, "QUOTA_EXCEEDED")
                 .saying("'default'")
                 .toBeRetried();
+        var length = ExecuteRequest.newBuilder()
+                .setTable("default")
+                .addArguments(ByteString.copyFromUtf8("LLEN"))
+                .addArguments(get.getKey())
+                .build();
+        Rejections.rejected(() -> IntStream.range(0, 100).forEach(i -> kv.execute(length)))
+                .with(Code.RESOURCE_EXHAUSTED, "QUOTA_EXCEEDED");
         Rejections.rejected(() -> kv.get(get.toBuilder().setTable("other").build()))
                 .with(Code.NOT_FOUND, "TABLE_NOT_FOUND");
     }

@@ -2,6 +2,7 @@ package io.aitta.cli.keys;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -14,16 +15,16 @@ import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 
 /** Writes and reads keys of every type over the Redis protocol, so that Aitta and Redis can be compared. */
-record EveryType(Jedis jedis) implements AutoCloseable {
+public record EveryType(Jedis jedis) implements AutoCloseable {
     /** Each has its own encoding in RDB. */
     private static final String ITEMS = "7 -7 300 -5000 70000 -9000000 5000000000 007 \u00ff\u0000 a\"b,";
 
-    EveryType(int port) {
-        this(new Jedis("127.0.0.1", port, 30_000));
+    public EveryType(InetSocketAddress server) {
+        this(new Jedis(server.getHostString(), server.getPort(), 30_000));
     }
 
     /** Returns text, a number, a list or null. Each character is one byte. */
-    Object run(String command) {
+    public Object run(String command) {
         var words = Stream.of(command.split(" "))
                 .map(word -> word.getBytes(ISO_8859_1))
                 .toList();
@@ -37,7 +38,7 @@ record EveryType(Jedis jedis) implements AutoCloseable {
     }
 
     /** Writes small values, and large ones that need several pages and parts. */
-    void fill() {
+    public void fill() {
         String pad = "x".repeat(150);
         Stream.of(
                         "SET string hello EX 3600",
@@ -73,7 +74,7 @@ record EveryType(Jedis jedis) implements AutoCloseable {
     }
 
     /** All keys with their types, hours to live and values. */
-    Map<String, Object> content() {
+    public Map<String, Object> content() {
         var content = new TreeMap<String, Object>();
         for (String key : jedis.keys("*")) {
             content.put(key, List.of(jedis.type(key), Math.round(jedis.ttl(key) / 3600.0), value(key)));

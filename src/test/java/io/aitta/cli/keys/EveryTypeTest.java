@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class EveryTypeTest extends SingleNodeFixture {
     private final Shell shell = new Shell(endpoints());
-    private final EveryType source = new EveryType(aitta.redisAddress().getPort());
+    private final EveryType source = new EveryType(aitta.redisAddress());
 
     @TempDir
     private Path directory;
@@ -145,7 +145,7 @@ class EveryTypeTest extends SingleNodeFixture {
     }
 
     private static Map<String, Object> content(String table) {
-        try (var copy = new EveryType(aitta.redisAddress().getPort())) {
+        try (var copy = new EveryType(aitta.redisAddress())) {
             copy.run("SELECT " + table);
             return copy.content();
         }

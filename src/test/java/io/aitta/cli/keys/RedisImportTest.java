@@ -10,6 +10,7 @@ import io.aitta.client.transport.GrpcProxy;
 import io.aitta.node.security.TestCa;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.grpc.Status;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class RedisImportTest extends SingleNodeFixture {
     private final Shell shell = new Shell(endpoints());
-    private final EveryType copy = new EveryType(aitta.redisAddress().getPort());
+    private final EveryType copy = new EveryType(aitta.redisAddress());
 
     @TempDir
     private Path directory;
@@ -54,7 +55,7 @@ class RedisImportTest extends SingleNodeFixture {
                 .start();
         assertThat(server.inputReader().lines().anyMatch(line -> line.contains("Ready to accept")))
                 .isTrue();
-        redis = new EveryType(port);
+        redis = new EveryType(new InetSocketAddress("127.0.0.1", port));
     }
 
     private static int freePort() throws Exception {

@@ -51,6 +51,11 @@ record ReplicaComparison(
 
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
+    private static final Digest SILENT = Digest.failed("its node does not respond");
+
+    /** Writing the marker can use up the time of the first request, so silence counts only in later ones. */
+    private static final Digest NOT_YET = new Digest(Digest.State.WAITING, 0, 0, null, "");
+
     CompletionStage<CompareReplicasResponse> compareReplicas(CompareReplicasRequest request, Call call) {
         AdminValidator.table(messages.current(), request.getTable());
         AdminValidator.partition(messages.current(), request.getTable(), request.getPartition());
@@ -65,7 +70,7 @@ record ReplicaComparison(
         long deadline = call.deadlineNanos();
         return begun.isEmpty()
                 ? whenStarted(partition, deadline).thenCompose(started -> begin(partition, deadline))
-                : await(partition, begun, deadline);
+                : await(partition, begun, SILENT, deadline);
     }
 
     /** The replicas of a child do not exist before its parent has split. A strong read waits for that. */
@@ -80,7 +85,7 @@ record ReplicaComparison(
     private CompletionStage<CompareReplicasResponse> begin(PartitionInfo partition, long deadlineNanos) {
         String comparison = UUID.randomUUID().toString().replace("-", "");
         var limit = Duration.ofNanos(Math.min(left(deadlineNanos) / 4, TIMEOUT.toNanos()));
-        return ask(partition, node -> live.agents().beginDigest(node, partition.id(), comparison, limit))
+        return ask(partition, SILENT, node -> live.agents().beginDigest(node, partition.id(), comparison, limit))
                 .thenCompose(begun -> partitions
                         .write(
                                 partition.id(),
@@ -89,13 +94,13 @@ record ReplicaComparison(
                                 System.nanoTime() + left(deadlineNanos) / 2)
                         .thenCompose(response -> response instanceof Rejection rejected
                                 ? CompletableFuture.completedFuture(notBegun(comparison, begun, rejected.message()))
-                                : await(partition, comparison, deadlineNanos)));
+                                : await(partition, comparison, NOT_YET, deadlineNanos)));
     }
 
     private CompletionStage<CompareReplicasResponse> await(
-            PartitionInfo partition, String comparison, long deadlineNanos) {
+            PartitionInfo partition, String comparison, Digest ifSilent, long deadlineNanos) {
         var limit = Duration.ofNanos(left(deadlineNanos - MARGIN_NANOS));
-        return ask(partition, node -> live.agents().digest(node, partition.id(), comparison, limit))
+        return ask(partition, ifSilent, node -> live.agents().digest(node, partition.id(), comparison, limit))
                 .thenApply(digests -> response(comparison, digests));
     }
 
@@ -107,7 +112,7 @@ record ReplicaComparison(
     private record NodeDigest(NodeId node, Digest digest) {}
 
     private CompletionStage<List<NodeDigest>> ask(
-            PartitionInfo partition, Function<NodeId, CompletionStage<Optional<Digest>>> query) {
+            PartitionInfo partition, Digest ifSilent, Function<NodeId, CompletionStage<Optional<Digest>>> query) {
         var asked = new ArrayList<CompletableFuture<NodeDigest>>();
         for (ReplicaInfo replica : partition.replicas()) {
             var node = replica.node();
@@ -115,8 +120,7 @@ record ReplicaComparison(
                     live.isDown(node)
                             ? CompletableFuture.completedFuture(new NodeDigest(node, Digest.failed("its node is down")))
                             : query.apply(node)
-                                    .thenApply(digest -> new NodeDigest(
-                                            node, digest.orElseGet(() -> Digest.failed("its node does not respond"))))
+                                    .thenApply(digest -> new NodeDigest(node, digest.orElse(ifSilent)))
                                     .toCompletableFuture());
         }
         return CompletableFuture.allOf(asked.toArray(CompletableFuture[]::new))

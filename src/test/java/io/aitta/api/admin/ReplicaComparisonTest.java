@@ -135,6 +135,11 @@ class ReplicaComparisonTest {
     }
 
     @Test
+    void aNodeThatIsSilentInTheFirstRequestIsAskedAgain() {
+        assertThat(compare("").getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_COMPARING);
+    }
+
+    @Test
     void aPartitionThatTakesNoWritesCannotBeCompared() {
         for (var node : List.of("n001", "n002", "n003")) {
             digest(node, Digest.State.WAITING, "");

@@ -174,6 +174,14 @@ class DashboardIT {
                 .as("what cannot be seen is written out")
                 .contains("\\xff\\x00\\x3c")
                 .noneMatch(key -> key.contains("\n") || key.contains("\u202e"));
+
+        client.execute("RPUSH", "jobs", "<b>", "2", "3", "4", "5", "6").await();
+        Await.until("the nearest replica has the list", () -> {
+            look(table, "jobs");
+            return Await.isSo(
+                    Duration.ofSeconds(2), () -> page.texts("#keys-list td").contains("list"));
+        });
+        assertThat(page.texts("#keys-list td")).contains("<b>, 2, 3, 4, 5…", "6 elements");
     }
 
     private void look(String table, String prefix) {

@@ -1,5 +1,6 @@
 package io.aitta.partition.replica;
 
+import io.aitta.common.PartitionId;
 import io.aitta.kv.Evaluator;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.v1.ErrorReason;
@@ -8,6 +9,7 @@ import io.aitta.raft.Term;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,7 +67,11 @@ class Proposer {
         long beginNanos = System.nanoTime();
         var operations = new ArrayList<byte[]>();
         writes.forEach(write -> operations.addAll(write.operations()));
-        evaluatorFor(status).rejectGrowth(local.disks.growthRejection(status.membership()));
+        evaluatorFor(status)
+                .rejectGrowth(
+                        local.id().equals(PartitionId.META)
+                                ? Optional.empty()
+                                : local.disks.growthRejection(status.membership()));
         var result = evaluator.evaluate(operations, local.nowMillis(), batchBytes);
         result.bugs().forEach(bug -> LOG.error("An operation on {} failed and was rejected", local.id(), bug));
 

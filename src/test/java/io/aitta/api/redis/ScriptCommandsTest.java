@@ -1,0 +1,55 @@
+package io.aitta.api.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class ScriptCommandsTest extends RedisNodeFixture {
+    @Test
+    void aNewScriptKeepsItsPlaceInAPipeline() {
+        send(client, "SET k a", "EVAL \"return redis.call('append', KEYS[1], 'b') -- " + table + "\" 1 k", "GET k");
+        expect(client, "OK", "2", "ab");
+    }
+
+    @Test
+    void aTransactionCarriesALargeScriptOnce() {
+        byte[] noise = new byte[50_000];
+        new Random(1).nextBytes(noise);
+        var sha = client.call(
+                "SCRIPT",
+                "LOAD",
+                "return redis.call('incr', KEYS[1]) -- " + HexFormat.of().formatHex(noise));
+        client.call("MULTI");
+        for (int i = 0; i < 50; i++) {
+            client.call("EVALSHA", sha.toString(), "1", "k");
+        }
+        assertThat(client.call("EXEC")).asString().endsWith("49, 50]");
+    }
+
+    @Test
+    void aScriptWakesStreamReadersAndSubscribers() {
+        var subscriber = connect();
+        subscriber.call("SUBSCRIBE", table);
+        var reader = send(connect(), "XREAD BLOCK 0 STREAMS k 0");
+        client.call(
+                "EVAL", "redis.call('xadd', 'k', 1, 'f', 'v') redis.call('publish', ARGV[1], 'hi')", "1", "k", table);
+        expect(reader, "[[k, [[1-0, [f, v]]]]]");
+        expect(subscriber, "[message, " + table + ", hi]");
+    }
+
+    @Test
+    void aLargeStreamIsReadInParts() {
+        client.call("XGROUP", "CREATE", "k", "g", "0", "MKSTREAM");
+        for (int i = 0; i < 8; i++) {
+            client.call("XADD", "k", "*", "f", "x".repeat(200_000));
+        }
+        assertThat((List<?>) client.call("XREVRANGE", "k", "+", "-", "COUNT", "7"))
+                .hasSize(7)
+                .doesNotHaveDuplicates();
+        client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", ">");
+        assertThat(client.call("XPENDING", "k", "g")).asString().startsWith("[3, ");
+    }
+}

@@ -68,9 +68,10 @@ local function less(a, b) return a < b end
 function table.sort(t, order) check_length(t) return sort(t, order or less) end
 
 -- Extreme positions also overflow in unpack (CVE-2025-46817).
-function globals.unpack(t, from, to)
+function globals.unpack(t, ...)
+  local from, to = ...
   check_length(t) check_position(from) check_position(to)
-  return unpack(t, from, to)
+  return unpack(t, ...)
 end
 
 function string.rep(s, count) return s == '' and s or rep(s, count) end

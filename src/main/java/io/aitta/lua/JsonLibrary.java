@@ -17,8 +17,8 @@ final class JsonLibrary {
 
     /** A setting whose maximum is 1 is a boolean. */
     private enum Setting {
-        ENCODE_MAX_DEPTH(1000, 1000),
-        DECODE_MAX_DEPTH(1000, 1000),
+        ENCODE_MAX_DEPTH(Limits.DEPTH, Integer.MAX_VALUE),
+        DECODE_MAX_DEPTH(Limits.DEPTH, Integer.MAX_VALUE),
         PRECISION(14, 14),
         KEEP_BUFFER(1, 1),
         ENCODE_INVALID_NUMBERS(0, 1),
@@ -96,7 +96,9 @@ final class JsonLibrary {
 
     private int decode(LuaStack stack) {
         return new JsonDecoder(
-                        withOneArgument(stack), get(Setting.DECODE_MAX_DEPTH), get(Setting.DECODE_INVALID_NUMBERS) == 1)
+                        withOneArgument(stack),
+                        Math.min(Limits.DEPTH, get(Setting.DECODE_MAX_DEPTH)),
+                        get(Setting.DECODE_INVALID_NUMBERS) == 1)
                 .decode();
     }
 
@@ -114,7 +116,7 @@ final class JsonLibrary {
     }
 
     private void encodeTable(LuaStack stack, Buffer out, int depth) {
-        if (depth > get(Setting.ENCODE_MAX_DEPTH)) {
+        if (depth > Math.min(Limits.DEPTH, get(Setting.ENCODE_MAX_DEPTH))) {
             throw new LuaError("Cannot serialise, excessive nesting (" + depth + ")");
         }
         stack.reserve(4);

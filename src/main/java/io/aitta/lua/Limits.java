@@ -23,6 +23,9 @@ public final class Limits {
     /** Includes garbage that is not collected yet. */
     static final long MEMORY_BYTES = 64 << 20;
 
+    /** The maximum nesting of JSON and MessagePack. Redis's 1,000 levels can overflow the thread's stack. */
+    static final int DEPTH = 250;
+
     /** The maximum size of a string on the Java heap. */
     private static final int BUFFER_BYTES = 8 << 20;
 

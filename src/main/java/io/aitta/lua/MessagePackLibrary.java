@@ -7,7 +7,6 @@ final class MessagePackLibrary {
     /** As in Redis, deeper tables are packed as nil, which ends cycles. */
     private static final int MAX_PACK_DEPTH = 16;
 
-    private static final int MAX_UNPACK_DEPTH = 1000;
     private static final int NIL = 0xc0;
 
     private final LuaStack stack;
@@ -159,7 +158,7 @@ final class MessagePackLibrary {
     }
 
     private void pushTable(boolean isArray, long size, int depth) {
-        if (depth == MAX_UNPACK_DEPTH) {
+        if (depth == Limits.DEPTH) {
             throw new LuaError("Too many nested tables in input.");
         }
         stack.pushTable();

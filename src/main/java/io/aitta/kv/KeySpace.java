@@ -200,7 +200,20 @@ public final class KeySpace {
     void putCollection(Change.Builder change) {
         row(change.getKey()).ifPresent(old -> replaceExpiry(old, change));
         mayHoldCollections = true;
+        dropSupersededMetadata(change.getKey());
         add(change.setKind(Change.Kind.FIELDS_CHANGED).setVersion(version()));
+    }
+
+    /** An operation's changes apply together, so a run of changes to one collection needs only its last metadata. */
+    private void dropSupersededMetadata(ByteString key) {
+        int last = changes.size() - 1;
+        var previous = last >= changesAtBegin ? changes.get(last) : Change.getDefaultInstance();
+        if (previous.getKind() == Change.Kind.FIELDS_CHANGED
+                && !previous.getValue().isEmpty()
+                && previous.getKey().equals(key)) {
+            changes.set(last, previous.toBuilder().clearValue().build());
+            rows.countLogged(-previous.getValue().size());
+        }
     }
 
     /** @param names those of all stored rows; null if they are not known */

@@ -29,6 +29,9 @@ final class Client {
     /** The heap overhead of a queued command, including its share of the transaction. */
     private static final int QUEUED_OVERHEAD_BYTES = 512;
 
+    /** A tag and a length. */
+    private static final int ENCODED_ARGUMENT_OVERHEAD = 2;
+
     private static final int WATCHED_OVERHEAD_BYTES = 160;
 
     /** A key that the client watches with WATCH. The first partition identifies its table. */
@@ -87,7 +90,12 @@ final class Client {
     /** Null if there is no transaction. */
     private List<Request> queued;
 
+    /** The size of the queued commands in memory. */
     private int queuedBytes;
+
+    /** At most their size in an operation. */
+    private int queuedEncodedBytes;
+
     private final Set<Script> queuedScripts = Collections.newSetFromMap(new IdentityHashMap<>(2));
     private boolean hasFailed;
     private final Map<Watched, Long> watched = new LinkedHashMap<>();
@@ -157,6 +165,7 @@ final class Client {
     void beginTransaction() {
         queued = new ArrayList<>();
         queuedBytes = 0;
+        queuedEncodedBytes = 0;
         hasFailed = false;
     }
 
@@ -166,7 +175,8 @@ final class Client {
             return;
         }
         int bytes = request.byteCount + (queuedScripts.add(request.script) ? request.script.getSerializedSize() : 0);
-        if (bytes > SizeLimits.OPERATION - queuedBytes) {
+        queuedEncodedBytes += bytes - (RequestReader.ARGUMENT_OVERHEAD - ENCODED_ARGUMENT_OVERHEAD) * request.size();
+        if (queuedEncodedBytes > SizeLimits.OPERATION) {
             throw RedisException.tooLarge("the transaction", SizeLimits.OPERATION);
         }
         request.isQueued = true;

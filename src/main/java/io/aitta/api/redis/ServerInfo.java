@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -44,7 +45,11 @@ final class ServerInfo {
                         "blocked_clients",
                         clients.all().stream()
                                 .filter(client -> client.waiter != null)
-                                .count()));
+                                .count(),
+                        "total_blocking_keys",
+                        blockingKeys(waiter -> true),
+                        "total_blocking_keys_on_nokey",
+                        blockingKeys(waiter -> waiter.request.command.name().equals("xreadgroup"))));
         section("Memory", memory());
         section("Persistence", Map.of("loading", 0, "aof_enabled", 1));
         section(
@@ -66,6 +71,16 @@ final class ServerInfo {
             section("Keyspace", lines);
             return text.toString();
         });
+    }
+
+    private long blockingKeys(Predicate<Waiter> filter) {
+        return request.services.clients().all().stream()
+                .map(client -> client.waiter)
+                .filter(waiter -> waiter != null && filter.test(waiter))
+                .flatMap(waiter -> waiter.queueIds().stream())
+                .map(queue -> Map.entry(queue.table(), queue.key()))
+                .distinct()
+                .count();
     }
 
     private Map<String, Object> server() {

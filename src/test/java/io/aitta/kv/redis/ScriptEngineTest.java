@@ -3,6 +3,7 @@ package io.aitta.kv.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.kv.EffectsCodec;
 import io.aitta.kv.Evaluator;
 import io.aitta.kv.MemoryState;
 import io.aitta.kv.Operations;
@@ -89,14 +90,27 @@ class ScriptEngineTest {
         assertThat(eval("return redis.call('incr', 'other')")).contains("do not hash to the same slot");
     }
 
-    private String eval(String source) throws IOException {
+    @Test
+    void manyWritesToOneCollectionLogItsMetadataOnce() throws IOException {
+        String add = "for i = 1, 3 do redis.call('xadd', 'k', i, 'f', i) end";
+        assertThat(EffectsCodec.decode(evaluate(add).entry()).getChangesList())
+                .map(change -> change.getValue().isEmpty())
+                .containsExactly(true, true, false);
+        assertThat(eval("return redis.call('xlen', 'k')")).isEqualTo("3");
+    }
+
+    private Evaluator.Result evaluate(String source) {
         var script = Scripts.of(ByteString.copyFromUtf8(source)).toBuilder().setCallerMayWrite(callerMayWrite);
         var command = RedisCommand.newBuilder().setScript(script);
         List.of("evalsha", script.getSha(), "1", "k")
                 .forEach(word -> command.addArguments(ByteString.copyFromUtf8(word)));
         var request = RedisRequest.newBuilder().setTable(table).addCommands(command);
-        var result = evaluator.evaluate(
+        return evaluator.evaluate(
                 List.of(Operations.encode(Operation.newBuilder().setRedis(request), null)), 1_000_000, Long.MAX_VALUE);
+    }
+
+    private String eval(String source) throws IOException {
+        var result = evaluate(source);
         assertThat(result.bugs()).isEmpty();
         var outcome = Outcome.parseFrom(result.outcomes().get(0));
         return outcome.hasRejected()

@@ -1,5 +1,6 @@
 package io.aitta.kv;
 
+import com.google.common.collect.Lists;
 import io.aitta.kv.redis.DataCommands;
 import io.aitta.kv.redis.Replies;
 import io.aitta.proto.record.v1.RedisCommand;
@@ -52,6 +53,7 @@ final class MemoryRedis {
             case INTEGER -> reply.getInteger();
             case ERROR -> "-" + reply.getText().toStringUtf8();
             case STATUS, BULK, DOUBLE -> reply.getText().toString(StandardCharsets.ISO_8859_1);
+            case NESTED_MAP -> Lists.partition(Lists.transform(reply.getElementsList(), MemoryRedis::plain), 2);
             default -> reply.getElementsList().stream().map(MemoryRedis::plain).toList();
         };
     }

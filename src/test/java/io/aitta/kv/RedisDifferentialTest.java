@@ -144,6 +144,21 @@ class RedisDifferentialTest {
     }
 
     @Test
+    void streams() {
+        compare(
+                """
+                xadd $k <|||maxlen 9|minid 1-$c> <1-*|1-*|1-$c> f $m
+                xadd $k 1-* f $m
+                <xlen $k|xdel $k 1-$c 1-1$c|xtrim $k maxlen $c|xtrim $k minid 1-$c$c>
+                <xrange|xrevrange> $k <-|+|(1-$c$c> <-|+|1-$c$c> <|count $c>
+                xgroup <create $k g 0 mkstream|create $k g 0|setid $k g 1-$c|delconsumer $k g c$c|destroy $k g>
+                xreadgroup group g c$c <|count $c> <|||noack> streams $k >
+                <xack $k g 1-$c 1-1$c 1-2$c|xpending $k g>
+                <xclaim $k g c$c 0 1-$c 1-1$c|xautoclaim $k g c$c 0 1-$c count 2> <|justid>
+                """);
+    }
+
+    @Test
     void bits() {
         compare(
                 """

@@ -3,6 +3,7 @@ package io.aitta.multijvm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.Await;
+import io.aitta.api.redis.RespClient;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -141,8 +142,17 @@ class RedisIT {
         }
         awaitProgressOfAll();
 
+        String sha;
+        try (var redis = new RespClient(victim.redisAddress())) {
+            sha = (String) redis.call("SCRIPT", "LOAD", "return 'loaded before the failover'");
+        }
+
         cluster.kill(victim);
         awaitProgressOfAll();
+        try (var redis = new RespClient(survivor.redisAddress())) {
+            redis.call("SELECT", table);
+            assertThat(redis.call("EVALSHA", sha, "1", COUNTER)).isEqualTo("loaded before the failover");
+        }
 
         stop();
         assertThat(wrong).isEmpty();

@@ -2,12 +2,8 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.testkit.AittaExtension;
-import java.time.Duration;
-import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -92,23 +88,16 @@ class HostileScriptsTest extends RedisNodeFixture {
         assertThat(client.call("GET", "k")).isNull();
     }
 
-    /** On a node of its own, because the attack continues until its deadline. */
-    @Nested
-    class WithAPipelineOfEndlessScripts {
-        @RegisterExtension
-        static final AittaExtension attacked = AittaExtension.inProcess();
-
-        @Test
-        void otherClientsOfThePartitionCanWrite() {
-            try (var attacker = new RespClient(attacked.redisAddress());
-                    var other = new RespClient(attacked.redisAddress())) {
-                var sha = attacker.call("SCRIPT", "LOAD", "while true do end");
-                attacker.write("PING\r\n" + ("EVALSHA " + sha + " 0\r\n").repeat(500));
-                attacker.reply();
-                long started = System.nanoTime();
-                assertThat(other.call("INCR", "k")).isEqualTo(1L);
-                assertThat(Duration.ofNanos(System.nanoTime() - started)).isLessThan(Duration.ofSeconds(4));
-            }
+    @Test
+    void aPipelineOfEndlessScriptsDoesNotStarveOtherClients() {
+        int scripts = 4;
+        var other = connect();
+        var sha = client.call("SCRIPT", "LOAD", "while true do end");
+        client.write("PING\r\n" + ("EVALSHA " + sha + " 0\r\n").repeat(scripts) + "SET k last\r\n");
+        client.reply();
+        assertThat(other.call("SETNX", "k", "overtakes")).isEqualTo(1L);
+        for (int i = 0; i < scripts; i++) {
+            assertThat(client.reply()).asString().startsWith("-");
         }
     }
 

@@ -78,6 +78,19 @@ class PermissionsTest {
 
     /** All commands need a token, except those listed here. Commands that are added later are tested too. */
     @Test
+    void aScriptHasThePermissionsOfItsCaller() {
+        String write = "return redis.call('incr', KEYS[1])";
+        assertThat(client.call("SCRIPT", "LOAD", write)).asString().startsWith("-NOAUTH");
+        client.call("AUTH", READER);
+        assertThat(client.call("EVAL", write, "1", "scripted")).asString().startsWith("-NOPERM");
+        assertThat(client.call("EVAL", "return redis.call('exists', KEYS[1])", "1", "scripted"))
+                .isEqualTo(0L);
+        client.call("AUTH", WRITER);
+        assertThat(client.call("EVAL", write, "1", "scripted")).isEqualTo(1L);
+        assertThat(client.call("SCRIPT", "FLUSH")).asString().startsWith("-NOPERM");
+    }
+
+    @Test
     void unauthenticatedClientsCanOnlyAuthenticateOrQuit() {
         var responded = new ArrayList<String>();
         for (Command command : new CommandTable().all()) {

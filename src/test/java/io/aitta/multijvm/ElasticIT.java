@@ -60,7 +60,8 @@ class ElasticIT {
                     .as("partitions on three nodes")
                     .isOne();
             bench.during("grows from 3 to 6 nodes", () -> {
-                cluster.grow(3);
+                // One at a time: on two cores, JVMs that start together starve the running nodes.
+                IntStream.range(0, 3).forEach(added -> cluster.grow(1));
                 awaitEven(cluster);
                 commands.awaitSettled();
             });

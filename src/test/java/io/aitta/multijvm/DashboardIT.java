@@ -163,7 +163,7 @@ class DashboardIT {
         look(table, "<img");
         page.await("said('#keys-list .key') === " + Page.quoted(nasty));
         assertThat(page.texts("#keys-list td")).contains("<script>alert('value')</script>");
-        page.click("#keys-list .key");
+        page.evaluate("one('#keys-list .key').click()"); // not by the pointer: see look()
         assertThat(page.texts("#keys-detail dd")).contains(table, "31 bytes", "never");
         assertThat(page.texts("#keys-detail pre")).containsExactly(nasty, "<script>alert('value')</script>");
         assertThat(page.evaluate("all('#keys img, #keys script').length").asInt())

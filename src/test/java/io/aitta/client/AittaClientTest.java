@@ -430,7 +430,7 @@ class AittaClientTest extends SingleNodeFixture {
                 Rejected.class, () -> createTable("t", 4).transaction(keys).await());
         assertThat(rejected.reason()).isEqualTo(ErrorReason.CROSS_SLOT);
         assertThat(rejected.metadata())
-                .containsAllEntriesOf(Map.of("key_0", "a", "key_1", "b", "partition_0", "3", "partition_1", "0"));
+                .containsAllEntriesOf(Map.of("key_0", "a", "key_1", "b", "slot_0", "15495", "slot_1", "3300"));
     }
 
     @Test

@@ -101,6 +101,10 @@ record TableService(AdminCommandSender commands, TopologyView view, TopologySour
 
     CompletionStage<SplitTableResponse> splitTable(SplitTableRequest request, Call call) {
         changeable(request.getName());
+        if (!request.hasPartitions() && !request.getCancel()) {
+            throw ApiException.inField(
+                    ErrorReason.BAD_PARTITIONS, "partitions", "set the number of partitions, or cancel");
+        }
         var command = new AdminCommand.SplitTable(
                 request.getName(), request.getCancel() ? OptionalInt.empty() : OptionalInt.of(request.getPartitions()));
         var now = view.current();

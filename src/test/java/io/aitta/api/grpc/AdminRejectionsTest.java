@@ -32,6 +32,7 @@ import io.aitta.proto.v1.SetNodeWeightRequest;
 import io.aitta.proto.v1.SetNodeZoneRequest;
 import io.aitta.proto.v1.SetTableLearnersRequest;
 import io.aitta.proto.v1.SetTableReplicasRequest;
+import io.aitta.proto.v1.SplitTableRequest;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.UndrainNodeRequest;
 import io.grpc.CallOptions;
@@ -117,6 +118,7 @@ class AdminRejectionsTest {
                         "BAD_ZONE",
                         "zone",
                         "1 to 64"),
+                no(SplitTableRequest.newBuilder().setName("default"), "BAD_PARTITIONS", "partitions", "or cancel"),
                 no(GetInfoRequest.newBuilder().setNode("n9"), "NODE_NOT_FOUND", "node", "there are: n1, n2"),
                 no(GetInfoRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(GetSlowLogRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),

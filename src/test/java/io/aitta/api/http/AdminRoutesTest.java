@@ -2,6 +2,7 @@ package io.aitta.api.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.common.collect.Lists;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Descriptors.ServiceDescriptor;
@@ -72,31 +73,43 @@ class AdminRoutesTest {
     @Test
     void every_field_of_a_request_can_be_set_over_HTTP() {
         for (ApiRoute route : routes) {
-            var expected = DynamicMessage.newBuilder(route.request());
-            String path = ApiServer.PREFIX + route.path();
-            var members = new ArrayList<String>();
-            for (FieldDescriptor field : route.request().getFields()) {
-                if (field.isRepeated() || field.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
-                    continue;
-                }
-                Object value = some(field);
-                expected.setField(field, value);
-                if (route.variables().contains(field.getName())) {
-                    path = path.replace("{" + field.getName() + "}", String.valueOf(value));
-                } else {
-                    members.add(
-                            route.method() == ApiRoute.Method.GET
-                                    ? field.getName() + "=" + value
-                                    : '"' + field.getName() + "\":\"" + value + '"');
-                }
+            var fields = route.request().getFields();
+            setOverHttp(route, fields);
+            if (!route.request().getRealOneofs().isEmpty()) {
+                setOverHttp(route, Lists.reverse(fields));
             }
-            called.clear();
-            var response = route.method() == ApiRoute.Method.GET
-                    ? server.get(path + "?" + String.join("&", members))
-                    : server.post(path, "{" + String.join(",", members).replace("\"true\"", "true") + "}");
-            assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
-            assertThat(called).containsExactly(new Called(route.name(), expected.build()));
         }
+    }
+
+    /** Of fields that exclude one another, sets the first. */
+    private void setOverHttp(ApiRoute route, List<FieldDescriptor> fields) {
+        var expected = DynamicMessage.newBuilder(route.request());
+        String path = ApiServer.PREFIX + route.path();
+        var members = new ArrayList<String>();
+        for (FieldDescriptor field : fields) {
+            var oneof = field.getRealContainingOneof();
+            if (oneof != null && expected.hasOneof(oneof)
+                    || field.isRepeated()
+                    || field.getJavaType() == FieldDescriptor.JavaType.MESSAGE) {
+                continue;
+            }
+            Object value = some(field);
+            expected.setField(field, value);
+            if (route.variables().contains(field.getName())) {
+                path = path.replace("{" + field.getName() + "}", String.valueOf(value));
+            } else {
+                members.add(
+                        route.method() == ApiRoute.Method.GET
+                                ? field.getName() + "=" + value
+                                : '"' + field.getName() + "\":\"" + value + '"');
+            }
+        }
+        called.clear();
+        var response = route.method() == ApiRoute.Method.GET
+                ? server.get(path + "?" + String.join("&", members))
+                : server.post(path, "{" + String.join(",", members).replace("\"true\"", "true") + "}");
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
+        assertThat(called).containsExactly(new Called(route.name(), expected.build()));
     }
 
     private static Object some(FieldDescriptor field) {

@@ -21,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
@@ -56,6 +57,9 @@ final class ShellClient {
 
     private long sequence;
 
+    /** The versions that were acknowledged before the current call began. */
+    private Map<String, Long> versionsBefore;
+
     private record Stamped(String key, byte[] operation, byte[] outcome) {}
 
     ShellClient(String name, ShellNode node, ShellWorld world) {
@@ -74,10 +78,14 @@ final class ShellClient {
                 return;
             }
             asked = node.process().get();
+            versionsBefore = Map.copyOf(world.newestVersions);
             if (retried != null && world.random.nextInt(10) == 0) {
                 retry(retried);
             }
-            if (world.random.nextInt(100) == 0) {
+            if (world.planted == ShellBug.FAILS_CONDITION_WITHOUT_LEASE && world.random.nextInt(4) > 0) {
+                // Only the first call after a pause can reveal this bug: any other call blocks the client.
+                readByCondition();
+            } else if (world.random.nextInt(100) == 0) {
                 writeWithSession();
             } else if (world.random.nextBoolean()) {
                 read();
@@ -162,7 +170,7 @@ final class ShellClient {
             } else if (world.random.nextInt(2) == 0) {
                 // A condition that always fails writes nothing, and reports the value: it must be a strong read.
                 calls.add(begin(new Operation.Get(key.toStringUtf8())));
-                operations.add(TestOperations.set(key, ByteString.EMPTY, 0, NEVER_HOLDS, true, null));
+                operations.add(failingCondition(key));
             } else {
                 String value = name + "-" + ++lastValue;
                 calls.add(begin(Operation.set(key.toStringUtf8(), value)));
@@ -176,6 +184,20 @@ final class ShellClient {
                 Acknowledgement.QUORUM,
                 asked.deadline(DEADLINE),
                 (position, response) -> responded(calls.get(position), partition, keys.get(position), response));
+    }
+
+    private void readByCondition() {
+        String key = key();
+        var partition = node.placements.ownerOf(key);
+        int call = begin(new Operation.Get(key));
+        send(
+                partition,
+                failingCondition(ByteString.copyFromUtf8(key)),
+                response -> responded(call, partition, key, response));
+    }
+
+    private static byte[] failingCondition(ByteString key) {
+        return TestOperations.set(key, ByteString.EMPTY, 0, NEVER_HOLDS, true, null);
     }
 
     private void writeWithSession() {
@@ -246,10 +268,12 @@ final class ShellClient {
                     ? Response.value(nameOf(set.getPrevious().getValue().toByteArray()))
                     : Response.absent();
         }
-        world.acknowledged(
-                partition,
-                key,
-                outcome.hasSet() ? set.getVersion() : outcome.getIncrement().getVersion());
+        long version =
+                outcome.hasSet() ? set.getVersion() : outcome.getIncrement().getVersion();
+        world.acknowledged(partition, key, version);
+        if (version <= versionsBefore.getOrDefault(key, 0L)) {
+            world.failed("the version of " + key + " went back to " + version + " in " + partition);
+        }
         return switch (outcome.getKindCase()) {
             case SET -> Response.NOTHING;
             case INCREMENT ->

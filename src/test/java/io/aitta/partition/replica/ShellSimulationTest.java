@@ -1,6 +1,7 @@
 package io.aitta.partition.replica;
 
 import static org.assertj.core.api.Assertions.fail;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
@@ -20,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Replicas with their queues, limits, transport, snapshots and checkpoints keep the store's promises whatever happens
  * to nodes, disks and links. To run more worlds, use {@code -Daitta.shell.seeds=1000}. To repeat one of them with its
- * log, use {@code -Daitta.shell.seed=S}.
+ * log, use {@code -Daitta.shell.seed=S}. To plant only some bugs, use {@code -Daitta.shell.bugs=REGEX}.
  */
 @Tag("seeded")
 class ShellSimulationTest {
@@ -56,6 +57,7 @@ class ShellSimulationTest {
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     @Tag("slow")
     void findsEveryPlantedBug(ShellBug planted) {
+        assumeTrue(planted.name().matches(System.getProperty("aitta.shell.bugs", ".*")));
 
         for (long seed = 1; seed <= MAX_TO_FIND; seed++) {
             try {

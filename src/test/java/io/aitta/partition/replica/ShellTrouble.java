@@ -63,7 +63,12 @@ final class ShellTrouble {
     }
 
     private void happen(Kind kind, ShellNode victim) {
-        long nanos = world.random.nextLong((world.random.nextBoolean() ? 50 : 2_000) * MILLI);
+        long shortest = 0;
+        if (world.planted == ShellBug.FAILS_CONDITION_WITHOUT_LEASE && kind == favourite) {
+            // Long enough for the others to elect a primary and to change keys.
+            shortest = 1_000 * MILLI;
+        }
+        long nanos = shortest + world.random.nextLong((world.random.nextBoolean() ? 50 : 2_000) * MILLI);
         world.trace("%s of %s for %d ms", kind, victim.id, nanos / MILLI);
         var process = victim.process().orElseThrow();
         switch (kind) {

@@ -52,6 +52,10 @@ final class ShellWorld implements AutoCloseable {
     private final Map<Link, Long> silentSince = new HashMap<>();
     private final Consumer<String> trace;
     private final Set<String> versions = new HashSet<>();
+
+    /** The highest acknowledged version of each key. */
+    final Map<String, Long> newestVersions = new HashMap<>();
+
     private AssertionError failure;
     private boolean isQuiet;
     private long tasks;
@@ -229,6 +233,7 @@ final class ShellWorld implements AutoCloseable {
 
     /** Checks that no two acknowledged writes of a partition, or of a key, have the same version. */
     void acknowledged(PartitionId partition, String key, long version) {
+        newestVersions.merge(key, version, Math::max);
         if (!versions.add(partition + " " + version) || !versions.add(key + " " + version)) {
             failed("two writes got the version " + version);
         }

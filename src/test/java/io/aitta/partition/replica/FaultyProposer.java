@@ -20,12 +20,15 @@ final class FaultyProposer extends Proposer {
 
     @Override
     boolean mayEvaluate(Status status) {
+        if (planted == ShellBug.PARENT_KEEPS_SLOTS) {
+            return local.appliedIndex() == status.lastIndex().value();
+        }
         return planted == ShellBug.EVALUATES_TOO_EARLY || super.mayEvaluate(status);
     }
 
     @Override
     boolean mayOverlap() {
-        return planted == ShellBug.EVALUATES_TOO_EARLY || super.mayOverlap();
+        return planted == ShellBug.EVALUATES_TOO_EARLY || planted != ShellBug.PARENT_KEEPS_SLOTS && super.mayOverlap();
     }
 
     @Override
@@ -50,8 +53,7 @@ final class FaultyProposer extends Proposer {
     @Override
     byte[] split(Split split, Status status) {
         byte[] entry = super.split(split, status);
-        if (planted == ShellBug.PARENT_KEEPS_SLOTS
-                && local.appliedIndex() == status.lastIndex().value()) {
+        if (planted == ShellBug.PARENT_KEEPS_SLOTS) {
             // Creates the next evaluator before the store has applied the split.
             super.evaluate(List.of(), status);
         }

@@ -70,8 +70,9 @@ class SplitIT {
     /** The node misses several generations of splits. */
     private void killWhileSplitting(NodeProcess victim, int partitions, Load load) {
         load.awaitProgress();
+        int before = cluster.partitionsOf(TABLE);
         split(partitions);
-        Await.pass(Duration.ofMillis(stage.random().nextInt(300)));
+        Await.until("a split has begun", LIMIT, () -> cluster.partitionsOf(TABLE) > before);
         cluster.kill(victim);
         awaitPartitions(partitions, load);
         stage.say("%d partitions without %s", partitions, victim);

@@ -37,6 +37,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
@@ -144,6 +145,25 @@ class MemoryBudgetIT {
         }
         clients.forEach(client -> client.write(largeGets(1000)));
         awaitPressure();
+    }
+
+    /** Each reply is 500 KB on the wire, and 10 MB of objects. */
+    @Test
+    void smallWritesHaveHugeReplies() {
+        var client = redis();
+        var sha = client.call(
+                "SCRIPT",
+                "LOAD",
+                "local t = {} for i = 1, 500 do t[i] = 'x' end local u = {} for i = 1, 140 do u[i] = t end return u");
+        client.write(("EVALSHA " + sha + " 0\r\n").repeat(60));
+        awaitPressure();
+    }
+
+    @Test
+    void patternsCompileToMoreThanTheHeap() {
+        var words = new ArrayList<>(List.of("CONFIG", "GET", "save"));
+        words.addAll(Collections.nCopies(1500, "a".repeat(4096)));
+        assertThat(redis().call(words.toArray(String[]::new))).isEqualTo(List.of("save", ""));
     }
 
     @Test

@@ -54,9 +54,6 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
     /** The heap overhead per argument of a running command. */
     private static final int ARGUMENT_OVERHEAD_BYTES = 192;
 
-    /** The heap overhead per reply element. */
-    private static final int ELEMENT_OVERHEAD_BYTES = 112;
-
     private static final int CHUNK_OVERHEAD_BYTES = 32;
     /** Pause before checking again whether the node has capacity for another request. */
     private static final Duration PAUSE = Duration.ofMillis(2);
@@ -378,6 +375,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             // The command itself may have changed the protocol version, which then applies to its reply.
             var run = new PendingCommand(context, client.protocol, bytes);
             run.isInFlight = true;
+            run.earlyOutcomes = account.reserve();
             run.isSilent = client.replyMode != Client.ReplyMode.ON && !request.command.changesSubscriptions();
             runs.add(run);
             heldBytes += run.heldBytes;
@@ -498,12 +496,12 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             for (Step step : done) {
                 int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
                 // CommandPlanner serializes a part that has a successor.
-                int elements = step.outcome == null || step.outcome.getRedis().hasNext()
-                        ? 0
-                        : step.outcome.getRedis().getElementsCount();
+                boolean isPacked =
+                        step.outcome != null && step.outcome.getRedis().hasNext();
+                long heapBytes = step.outcomeHeapBytes();
                 step.run.outcomeBytes += bytes;
-                hold(step.run, bytes + (long) ELEMENT_OVERHEAD_BYTES * elements);
-                window.readsCompleted(step.isRead() ? 1 : 0, bytes);
+                hold(step.run, isPacked ? bytes : heapBytes);
+                window.readsCompleted(step.isRead() ? 1 : 0, heapBytes);
                 if (--step.run.stepsLeft == 0) {
                     finish(step.run);
                 }
@@ -553,6 +551,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
 
         private void responded(PendingCommand run, Reply reply) {
             run.reply = run.isSilent ? Reply.NONE : reply;
+            run.earlyOutcomes.close();
             run.plan = null;
             isAlone = false;
             leave(run);

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import io.aitta.api.MemoryBudget.Reservation;
 import io.aitta.api.RequestContext;
 
 /**
@@ -21,6 +22,9 @@ final class PendingCommand {
     boolean isSilent;
     /** Whether it has blocked, so that its duration says nothing about the node. */
     boolean hasBlocked;
+
+    /** See {@link Step#holdOutcome}. */
+    Reservation earlyOutcomes = Reservation.NONE;
 
     int stepsLeft;
     /** Bytes of the outcomes of {@link #plan} so far. */

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 /** Commands about the server as a whole. */
 final class ServerCommands {
@@ -115,12 +116,14 @@ final class ServerCommands {
                     throw request.wrongSubcommandArity();
                 }
                 var settings = settings(request);
-                var patterns = request.from(2).stream()
+                // One pattern at a time, since a compiled one is 80 times as large as its text.
+                var names = request.from(2).stream()
                         .map(pattern -> new Glob(
                                 pattern.toStringUtf8().toLowerCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8)))
-                        .toList();
-                settings.keySet().removeIf(key -> patterns.stream()
-                        .noneMatch(pattern -> pattern.matches(key.getBytes(StandardCharsets.UTF_8))));
+                        .flatMap(pattern -> settings.keySet().stream()
+                                .filter(name -> pattern.matches(name.getBytes(StandardCharsets.UTF_8))))
+                        .collect(Collectors.toSet());
+                settings.keySet().retainAll(names);
                 return Reply.of(settings);
             }
             case "SET" -> {

@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import com.google.protobuf.ByteString;
 import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.common.PartitionId;
@@ -17,6 +18,16 @@ import java.util.function.Supplier;
 
 /** The part of a command in one partition. It completes with either an outcome or an error. */
 final class Step {
+    /** The heap overhead per reply element. */
+    private static final int ELEMENT_OVERHEAD_BYTES = 112;
+
+    private static final Outcome DROPPED = Outcome.newBuilder()
+            .setRedis(RedisReply.newBuilder()
+                    .setKind(RedisReply.Kind.ERROR)
+                    .setText(ByteString.copyFromUtf8(
+                            "ERR the command has run, but its reply was dropped for lack of memory")))
+            .build();
+
     /** The routes by which the step was planned. */
     final TableRoutes table;
 
@@ -121,6 +132,29 @@ final class Step {
         return error != null && !error.isOutcomeUnknown() && steps.stream().anyMatch(Step::mayHaveWritten)
                 ? ApiException.outcomeUnknown("a part of it has failed: " + error.message(), false)
                 : error;
+    }
+
+    /** The heap size of the outcome, which for small elements is twenty times the serialized size. */
+    long outcomeHeapBytes() {
+        return outcome == null
+                ? 0
+                : outcome.getSerializedSize() + ELEMENT_OVERHEAD_BYTES * elementsIn(outcome.getRedis());
+    }
+
+    private static long elementsIn(RedisReply reply) {
+        long count = reply.getElementsCount();
+        for (int i = 0; i < reply.getElementsCount(); i++) {
+            count += elementsIn(reply.getElements(i));
+        }
+        return count;
+    }
+
+    /** Charges an outcome that waits for the rest of its group, and drops it if the connection closes meanwhile. */
+    void holdOutcome() {
+        if (outcome != null && outcome.hasRedis()) {
+            run.earlyOutcomes.add(outcomeHeapBytes());
+            run.earlyOutcomes.onRelease(() -> outcome = DROPPED);
+        }
     }
 
     boolean isRead() {

@@ -259,6 +259,8 @@ final class StepRunner {
                 done.complete(null);
                 return;
             }
+            // A session holds few large outcomes, so a group of those always takes this path.
+            steps.subList(0, from).forEach(Step::holdOutcome);
             steps = steps.subList(from, steps.size());
             numbers = numbers.subList(from, numbers.size());
             if (isHeldUp()) {

@@ -43,8 +43,7 @@ final class Waiter implements Plan {
 
     /** Charges the outcome of the attempt at once, because one change may wake thousands of readers. */
     void chargeOutcome() {
-        var outcome = attempt.steps().get(0).outcome;
-        request.client.collected.resize(outcome == null ? 0 : outcome.getSerializedSize());
+        request.client.collected.resize(attempt.steps().get(0).outcomeHeapBytes());
     }
 
     /** Whether it takes its elements away from other clients. Only XREAD does not. */

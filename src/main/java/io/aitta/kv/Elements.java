@@ -149,6 +149,7 @@ public final class Elements {
     }
 
     public Optional<ByteString> get(ByteString name) {
+        keys.checkTime();
         return Optional.ofNullable(rows.get(rowKey(name))).map(this::valueIn);
     }
 

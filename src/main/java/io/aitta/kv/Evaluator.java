@@ -13,6 +13,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 
 /**
  * Turns operations into log entries, on the primary. An entry holds the operations' {@link Effects}, not the
@@ -55,6 +56,7 @@ public final class Evaluator {
     public record Result(byte[] entry, List<byte[]> outcomes, List<RuntimeException> bugs) {}
 
     private final RowReader store;
+    private final LongSupplier nanos;
     private final SessionTable sessions;
 
     /** The oldest entry first. */
@@ -74,13 +76,15 @@ public final class Evaluator {
      * Loads the partition's sessions.
      *
      * @param store reads the newest rows of the store
+     * @param nanos a monotonic clock, for the time limit
      * @throws RowReader.Failure if the store cannot be read
      */
-    public Evaluator(RowReader store, ApplyStateRecord applied) {
-        this(store, applied, SessionTable.Limits.DEFAULT);
+    public Evaluator(RowReader store, ApplyStateRecord applied, LongSupplier nanos) {
+        this(store, applied, nanos, SessionTable.Limits.DEFAULT);
     }
 
-    Evaluator(RowReader store, ApplyStateRecord applied, SessionTable.Limits limits) {
+    Evaluator(RowReader store, ApplyStateRecord applied, LongSupplier nanos, SessionTable.Limits limits) {
+        this.nanos = nanos;
         this.store = store;
         slots = SlotRanges.of(applied);
         sessions = new SessionTable(store, slots, applied.getSessionFloorMillis(), limits);
@@ -124,7 +128,7 @@ public final class Evaluator {
         growthRejection = reason;
     }
 
-    /** Whether the last entry ended with a script that used most of its time limit. */
+    /** Whether the last entry ended with an operation that used most of its time limit. */
     public boolean wasSlow() {
         return wasSlow;
     }
@@ -154,7 +158,7 @@ public final class Evaluator {
     /** The entry that is being filled. */
     private final class Batch {
         private final long maxBytes;
-        private final MeteredRows rows = new MeteredRows(rowsWithPending(), slots);
+        private final MeteredRows rows = new MeteredRows(rowsWithPending(), slots, nanos);
         private final KeySpace keys = new KeySpace(rows, slots, timestampMillis, revision, mayHoldCollections);
         private final OperationExecutor executor = new OperationExecutor(keys);
         private final Effects.Builder effects = Effects.newBuilder();

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -68,8 +69,8 @@ public final class KeySpace {
     }
 
     /** A view for a read on any replica, with the same limits. Writing to it is a bug. */
-    static KeySpace readOnly(RowReader rows, SlotRange slots, long nowMillis) {
-        var keys = new KeySpace(new MeteredRows(rows, slots), slots, nowMillis, 0, true);
+    static KeySpace readOnly(RowReader rows, SlotRange slots, long nowMillis, LongSupplier nanos) {
+        var keys = new KeySpace(new MeteredRows(rows, slots, nanos), slots, nowMillis, 0, true);
         keys.isReadOnly = true;
         return keys;
     }
@@ -295,6 +296,11 @@ public final class KeySpace {
     public void publish(Publication message) {
         rows.countLogged(CodedOutputStream.computeMessageSize(Outcome.PUBLISHED_FIELD_NUMBER, message));
         published.add(message);
+    }
+
+    /** Aborts an operation that has run too long. Reading a row does that too, so only other long loops need it. */
+    public void checkTime() {
+        rows.checkTime();
     }
 
     /** Whether an operation that may stop at any point, such as the removal of expired keys, should stop now. */

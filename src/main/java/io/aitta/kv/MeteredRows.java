@@ -5,6 +5,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.LongSupplier;
 
 /**
  * The rows that the operations of one log entry read and write, and the one place that limits their work. An operation
@@ -37,9 +38,18 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     /** Once an entry's scripts have run this long, further operations wait, so that the thread can serve others. */
     private static final long ENTRY_SCRIPT_NANOS = 50_000_000;
 
+    /** Rows do not measure computation or tombstones. After 2.5 s the disk would count as hung, and the node fail over. */
+    private static final long OPERATION_NANOS = 2_000_000_000;
+
+    private static final long ENTRY_NANOS = 300_000_000;
+
+    /** A longer time between two checks is a pause of the process or the disk, which must not abort an operation. */
+    private static final long MAX_STEP_NANOS = 200_000_000;
+
     private final RowBatch batch = new RowBatch();
     private final RowReader view;
     private final SlotRange slots;
+    private final LongSupplier nanos;
 
     private long readBytes;
     private long rowBytes;
@@ -48,12 +58,17 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     private long readBytesAtSavepoint;
     private long rowBytesAtSavepoint;
     private long logBytesAtSavepoint;
+    private long checkedNanos;
+    private long busyNanos;
+    private long busyNanosAtSavepoint;
     private long scriptNanos;
     private long scriptNanosAtSavepoint;
     private Optional<String> growthRejection = Optional.empty();
 
     /** @param base the rows before this entry */
-    MeteredRows(RowReader base, SlotRange slots) {
+    MeteredRows(RowReader base, SlotRange slots, LongSupplier nanos) {
+        this.nanos = nanos;
+        checkedNanos = nanos.getAsLong();
         this.slots = slots;
         view = batch.over(base);
     }
@@ -69,6 +84,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         rowBytesAtSavepoint = rowBytes;
         logBytesAtSavepoint = logBytes;
         scriptNanosAtSavepoint = scriptNanos;
+        busyNanosAtSavepoint = busyNanos;
     }
 
     /** Undoes the writes of the current operation. Its reads still count, since they took time. */
@@ -90,17 +106,35 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
 
     /** Whether the entry has used so much time or memory that further operations should wait for the next one. */
     boolean isExhausted() {
-        return readBytes + rowBytes >= SizeLimits.ENTRY_WORK || scriptNanos >= ENTRY_SCRIPT_NANOS;
+        return readBytes + rowBytes >= SizeLimits.ENTRY_WORK
+                || scriptNanos >= ENTRY_SCRIPT_NANOS
+                || busyNanos >= ENTRY_NANOS;
     }
 
     /** Whether the current operation has enough budget left for optional work. */
     boolean hasHeadroom() {
         return readBytes - readBytesAtSavepoint < SizeLimits.OPERATION_READS / 4
-                && logBytes - logBytesAtSavepoint < SizeLimits.OPERATION_CHANGES / 4;
+                && logBytes - logBytesAtSavepoint < SizeLimits.OPERATION_CHANGES / 4
+                && nanosLeft() > OPERATION_NANOS / 2;
+    }
+
+    private long nanosLeft() {
+        return OPERATION_NANOS - (busyNanos - busyNanosAtSavepoint);
+    }
+
+    void checkTime() {
+        long now = nanos.getAsLong();
+        busyNanos += Math.min(now - checkedNanos, MAX_STEP_NANOS);
+        checkedNanos = now;
+        if (nanosLeft() < 0) {
+            throw new LimitExceeded(
+                    ErrorReason.REQUEST_TOO_LARGE,
+                    "the request would take more than " + OPERATION_NANOS / 1_000_000 + " ms; split it");
+        }
     }
 
     long scriptNanosLeft() {
-        return OPERATION_SCRIPT_NANOS - (scriptNanos - scriptNanosAtSavepoint);
+        return Math.min(nanosLeft(), OPERATION_SCRIPT_NANOS - (scriptNanos - scriptNanosAtSavepoint));
     }
 
     void countScriptTime(long nanos) {
@@ -128,6 +162,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
     }
 
     private void countRead(byte[] key, byte[] rowOrNull) {
+        checkTime();
         readBytes += key.length + (rowOrNull == null ? 0 : rowOrNull.length);
         if (readBytes - readBytesAtSavepoint > SizeLimits.OPERATION_READS) {
             throw new LimitExceeded("read", SizeLimits.OPERATION_READS);

@@ -287,7 +287,7 @@ class EvaluatorTest {
                 throw new AssertionError(evidence);
             }
         };
-        return new Evaluator(rows, ApplyStateRecord.getDefaultInstance());
+        return new Evaluator(rows, ApplyStateRecord.getDefaultInstance(), () -> 0);
     }
 
     private static boolean succeeded(List<Outcome> outcomes) {

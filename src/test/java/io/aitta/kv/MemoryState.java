@@ -52,6 +52,11 @@ public final class MemoryState implements RowReader {
 
     long readBytes;
 
+    /** How far the monotonic clock advances whenever it is read. */
+    long tickNanos;
+
+    private long nanos;
+
     public MemoryState() {
         this(SessionTable.Limits.DEFAULT);
     }
@@ -79,7 +84,7 @@ public final class MemoryState implements RowReader {
     /** Evaluates one entry, and leaves it uncommitted. */
     List<Outcome> evaluate(long nowMillis, List<byte[]> operations) {
         if (evaluator == null) {
-            evaluator = new Evaluator(this, applied.build(), limits);
+            evaluator = new Evaluator(this, applied.build(), this::nanos, limits);
         }
         var result = evaluator.evaluate(operations, nowMillis, SizeLimits.BATCH);
         assertThat(result.bugs()).isEmpty();
@@ -108,6 +113,10 @@ public final class MemoryState implements RowReader {
         sessionFloorMillis = effects.getSessionFloorMillis();
         changes = new ArrayList<>(changes);
         changes.addAll(EffectsCodec.forWatchers(effects));
+    }
+
+    private long nanos() {
+        return nanos += tickNanos;
     }
 
     /** Continues with a new evaluator, as after a failover. Uncommitted entries are lost. */
@@ -145,7 +154,7 @@ public final class MemoryState implements RowReader {
     /** The outcome of a get at {@code nowMillis}. */
     public GetOutcome get(GetOperation get, long nowMillis) {
         if (!Queries.needsOnlyValue(get)) {
-            return Queries.serve(get, this, SlotRange.ALL, nowMillis);
+            return Queries.serve(get, this, SlotRange.ALL, nowMillis, this::nanos);
         }
         var row = Optional.ofNullable(rows.get(RowLayout.value(get.getKey())));
         return Queries.serve(get, row.map(bytes -> parse(StoredValue.parser(), bytes)), nowMillis);

@@ -121,6 +121,7 @@ public final class DataCommands {
 
     /** Runs a command that exists, as part of a larger operation. Its reply, which may be an error, has one part. */
     public static RedisReply runWhole(RedisCommand command, TableSettings table, KeySpace keys) {
+        keys.checkTime();
         return run(command, table, keys, true);
     }
 

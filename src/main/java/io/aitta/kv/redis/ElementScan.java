@@ -52,14 +52,14 @@ final class ElementScan {
 
     private RedisReply hash(KeySpace keys) throws Rejected {
         call.open(keys, 1, ValueType.VALUE_TYPE_HASH)
-                .visit((name, value) -> options.namesOnly() ? add(name) : add(name, value));
+                .visit((name, value) -> options.namesOnly() ? add(keys, name) : add(keys, name, value));
         return reply(0);
     }
 
     private RedisReply set(KeySpace keys) throws Rejected {
         var set = SetCommands.open(call, keys, 1);
         long remaining = cursor == 0 ? set.size() : Math.min(cursor, set.size());
-        set.visitBelow(remaining, member -> add(member) && !isFull(set.size()));
+        set.visitBelow(remaining, member -> add(keys, member) && !isFull(set.size()));
         Collections.reverse(found);
         return reply(remaining - visited);
     }
@@ -67,7 +67,7 @@ final class ElementScan {
     private RedisReply sortedSet(KeySpace keys) throws Rejected {
         var set = SortedSetCommands.open(call, keys, 1);
         if (cursor == 0 && set.size() <= SMALL) {
-            set.visit(SortedSetValue.ALL, (entry, rest) -> add(entry) && !isFull(set.size()));
+            set.visit(SortedSetValue.ALL, (entry, rest) -> add(keys, entry) && !isFull(set.size()));
             if (visited == set.size()) {
                 return reply(0);
             }
@@ -80,20 +80,20 @@ final class ElementScan {
             // A cursor cannot point between members with the same hash.
             long previous = hash[0];
             hash[0] = entry.hash();
-            return (hash[0] == previous || !isFull(set.size())) && add(entry);
+            return (hash[0] == previous || !isFull(set.size())) && add(keys, entry);
         });
         return reply(hasMore ? hash[0] : 0);
     }
 
-    private boolean add(Entry entry) {
-        return add(entry.member(), ByteString.copyFromUtf8(Scores.format(entry.score())));
+    private boolean add(KeySpace keys, Entry entry) {
+        return add(keys, entry.member(), ByteString.copyFromUtf8(Scores.format(entry.score())));
     }
 
     /** Adds an element if its name, which comes first, matches. Always returns true. */
-    private boolean add(ByteString... element) {
+    private boolean add(KeySpace keys, ByteString... element) {
         visited++;
         visitedBytes += Part.ITEM_BYTES + element[0].size();
-        if (options.matches(element[0])) {
+        if (options.pattern().orElse(Glob.ALL).matches(element[0].toByteArray(), keys::checkTime)) {
             Stream.of(element).map(call::hold).forEach(found::add);
         }
         return true;

@@ -97,6 +97,11 @@ public final class Glob {
 
     /** Returns whether the text matches, in O(pattern length * text length) time at worst. */
     public boolean matches(byte[] text) {
+        return matches(text, () -> {});
+    }
+
+    /** @param checkTime called now and then for a long text; may throw */
+    boolean matches(byte[] text, Runnable checkTime) {
         int p = 0;
         int t = 0;
         int afterStar = -1;
@@ -112,6 +117,9 @@ public final class Glob {
                 // Let the last star match one more byte. Everything before the star stays matched.
                 p = afterStar;
                 t = ++starMatchedTo;
+                if (t % MAX_BYTES == 0) {
+                    checkTime.run();
+                }
             } else {
                 return false;
             }

@@ -163,6 +163,7 @@ final class SortCommand implements Action {
 
     /** Replaces the first star by the element, and reads that string, or with {@code ->name} a field of that hash. */
     private static Optional<ByteString> lookUp(KeySpace keys, String pattern, ByteString element) throws Rejected {
+        keys.checkTime();
         int star = pattern.indexOf('*');
         if (star < 0) {
             return pattern.equals("#") ? Optional.of(element) : Optional.empty();

@@ -3,6 +3,7 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
+import io.aitta.kv.Queries;
 import io.aitta.kv.SlotRanges;
 import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.orchestrator.reconciler.ReplicaCommand;
@@ -18,6 +19,7 @@ import io.aitta.raft.Input;
 import io.aitta.raft.Status;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.StoreException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -51,6 +53,8 @@ public final class LocalReplica {
 
     /** How long reads wait for another primary after corruption was found. A primary transfer takes much less. */
     static final long CORRUPT_GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private static final long TURN_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final NodeId self;
     private final LocalReplicas node;
@@ -297,6 +301,26 @@ public final class LocalReplica {
      */
     public Optional<Reading> read(List<GetOperation> gets, ReadLevel level) {
         return read(level, leased -> readApplied(gets, leased), unused -> {});
+    }
+
+    /**
+     * Like {@link #read(List, ReadLevel)}, but leaves out the last reads if the first are slow. Otherwise a pipeline
+     * of commands such as ZCOUNT would keep the replica's thread until the disk counts as hung.
+     */
+    Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
+        return gets.stream().allMatch(Queries::needsOnlyValue)
+                ? read(gets, level)
+                : read(level, leased -> readForOneTurn(gets, leased), unused -> {});
+    }
+
+    private Reading readForOneTurn(List<GetOperation> gets, boolean leased) {
+        long begun = nowNanos();
+        var outcomes = new ArrayList<GetOutcome>();
+        do {
+            outcomes.addAll(
+                    readApplied(List.of(gets.get(outcomes.size())), leased).outcomes());
+        } while (outcomes.size() < gets.size() && nowNanos() - begun < TURN_NANOS);
+        return new Reading(outcomes, newestIndex(), leased);
     }
 
     /**

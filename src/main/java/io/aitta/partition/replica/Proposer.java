@@ -89,7 +89,7 @@ class Proposer {
                 // The sender retries these at the back of the queue, so a pipeline of slow scripts cannot starve
                 // others.
                 write.part(fitting, write.count())
-                        .reject(ErrorReason.OVERLOADED, "a slow script has delayed the partition");
+                        .reject(ErrorReason.OVERLOADED, "a slow request has delayed the partition");
             } else if (fitting < write.count()) {
                 rest.add(write.part(fitting, write.count()));
             }
@@ -111,7 +111,7 @@ class Proposer {
     private Evaluator evaluatorFor(Status status) {
         if (evaluator == null) {
             ReplicaStore store = local.store();
-            evaluator = new Evaluator(store.rows(), store.applyState());
+            evaluator = new Evaluator(store.rows(), store.applyState(), local::nowNanos);
         }
         term = status.term();
         return evaluator;

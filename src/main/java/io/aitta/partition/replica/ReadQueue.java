@@ -155,7 +155,7 @@ final class ReadQueue {
             if (!(read.query() instanceof Query.Keys keys)) {
                 return local.stalls.watch(() -> startBulk(read, level));
             }
-            var found = local.stalls.watch(() -> local.read(keys.gets(), level));
+            var found = local.stalls.watch(() -> local.readFirst(keys.gets(), level));
             found.ifPresent(values -> send(read, values));
             return found.isPresent();
         } catch (WrongPartition wrong) {

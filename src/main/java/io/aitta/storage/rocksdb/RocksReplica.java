@@ -250,7 +250,7 @@ final class RocksReplica implements ReplicaStore {
         try (var options = new ReadOptions().setSnapshot(snapshot)) {
             var reader = new RocksRows(engine, options, dataId);
             return gets.stream()
-                    .map(get -> Queries.serve(get, reader, SlotRanges.of(applyState), nowMillis))
+                    .map(get -> Queries.serve(get, reader, SlotRanges.of(applyState), nowMillis, System::nanoTime))
                     .toList();
         } finally {
             engine.db().releaseSnapshot(snapshot);

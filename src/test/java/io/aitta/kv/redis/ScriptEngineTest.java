@@ -24,7 +24,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Scripts as the primary runs them. */
 class ScriptEngineTest {
-    private final Evaluator evaluator = new Evaluator(new MemoryState(), ApplyStateRecord.getDefaultInstance());
+    private final Evaluator evaluator =
+            new Evaluator(new MemoryState(), ApplyStateRecord.getDefaultInstance(), () -> 0);
     private final TableSettings.Builder table =
             TableSettings.newBuilder().setMaxKeyBytes(100).setMaxNameBytes(100).setMaxValueBytes(1 << 19);
     private boolean callerMayWrite = true;

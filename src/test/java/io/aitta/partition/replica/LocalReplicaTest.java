@@ -38,6 +38,24 @@ class LocalReplicaTest {
         assertThat(replica.read(FakeStore.gets("a"), ReadLevel.STRONG)).isEmpty();
     }
 
+    @Test
+    void slowCommandsAreReadInTurnsButPlainValuesTogether() {
+        var slow = new NodeClock(() -> now, () -> (now += 100) * 1_000_000);
+        var store = new FakeStore();
+        store.reach(1);
+        var replica = new LocalReplica(N1, PARTITION, null, store, new LocalReplicas(slow));
+        var level = new ReadLevel.Session(0);
+        // A command on a collection has no key in its operation.
+        assertThat(replica.readFirst(FakeStore.gets("", ""), level)
+                        .orElseThrow()
+                        .outcomes())
+                .hasSize(1);
+        assertThat(replica.readFirst(FakeStore.gets("a", "b"), level)
+                        .orElseThrow()
+                        .outcomes())
+                .hasSize(2);
+    }
+
     /** It may be a child that has missed its split, and would report all keys as missing. */
     @Test
     void aMemberWithoutDataServesNoEventualRead() {

@@ -41,7 +41,7 @@ class CollectionCostTest {
     void open(@TempDir Path directory) throws RocksDBException {
         engine = Engine.open(directory, 32 << 20, 64 << 20, new Corruption());
         replica = RocksStore.open(engine).replica(new PartitionId("t", 1, 0));
-        evaluator = new Evaluator(replica.rows(), replica.applyState());
+        evaluator = new Evaluator(replica.rows(), replica.applyState(), () -> 0);
         engine.db().setPerfLevel(PerfLevel.ENABLE_COUNT);
     }
 

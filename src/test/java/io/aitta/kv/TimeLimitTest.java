@@ -1,0 +1,51 @@
+package io.aitta.kv;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.proto.record.v1.RedisCommand;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Operations that read few rows, but would compute until their node's disk counts as hung. */
+class TimeLimitTest {
+    private static final String TOO_SLOW = "the request would take more than 2000 ms";
+
+    private static final long TICK_NANOS = 50_000_000;
+
+    private final MemoryRedis redis = new MemoryRedis();
+
+    @Test
+    void aTransactionOfSlowCommandsHasNoEffect() {
+        var commands = new ArrayList<RedisCommand>(List.of(Commands.command("set", "k", "a")));
+        commands.addAll(Collections.nCopies(100, Commands.command("lcs", "k", "k", "len")));
+        redis.state.tickNanos = TICK_NANOS;
+        var outcome =
+                redis.state.apply(1, Commands.write(Commands.multi(commands))).get(0);
+        assertThat(outcome.getRejected().getMessage()).contains(TOO_SLOW);
+        assertThat(redis.call("exists k")).isEqualTo(0L);
+    }
+
+    @Test
+    void lookupsInMissingSetsEnd() {
+        redis.call("sadd k" + IntStream.range(0, 10).mapToObj(i -> " " + i).collect(Collectors.joining()));
+        redis.state.tickNanos = TICK_NANOS;
+        assertThat(redis.call("zdiff 11 k" + " missing".repeat(10))).asString().contains(TOO_SLOW);
+    }
+
+    @Test
+    void matchingALongMemberEnds() {
+        redis.call("sadd k " + "a".repeat(450_000));
+        redis.state.tickNanos = TICK_NANOS;
+        assertThat(redis.call("sscan k 0 match *ab")).asString().contains(TOO_SLOW);
+    }
+
+    @Test
+    void pausesOfTheProcessDoNotAbortASmallOperation() {
+        redis.state.tickNanos = 1000 * TICK_NANOS;
+        assertThat(redis.call("incr k")).isEqualTo(1L);
+    }
+}

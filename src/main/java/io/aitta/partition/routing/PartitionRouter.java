@@ -78,8 +78,9 @@ public final class PartitionRouter implements PartitionAccess {
             new ResponseWindow(Runtime.getRuntime().maxMemory() / 16);
     private final ResponseWindow largeReads =
             new ResponseWindow(Runtime.getRuntime().maxMemory() / 32);
+    private final WritePaths paths = new WritePaths(this::nowNanos, this::route, this::sendWrites);
     private final Coalescer<WriteCall> outgoingWrites =
-            new Coalescer<>(this::nowNanos, group -> sendWrites(WriteCall.merge(group)));
+            new Coalescer<>(this::nowNanos, group -> paths.send(WriteCall.merge(group)));
     private final Coalescer<PendingRequest.KeyRead> outgoingReads =
             new Coalescer<>(this::nowNanos, group -> sendKeyRead(PendingRequest.KeyRead.merge(group)));
     private final Map<Long, PendingRequest> waiting = new ConcurrentHashMap<>();
@@ -145,12 +146,18 @@ public final class PartitionRouter implements PartitionAccess {
         }
     }
 
-    private void sendWrites(WriteCall call) {
+    private void sendWrites(WriteCall call, Optional<NodeId> node, Runnable completed) {
         var operations = call.operations();
-        var writes = new PendingRequest.Writes(
-                call.partition(), nowNanos(), call.deadlineNanos(), operations.size(), call.observer());
+        // Another node may not have noticed yet that the primary is lost, and forward the writes to it. Waiting for
+        // them would prolong the failover.
+        boolean mayVanish = replicas.get(call.partition()) == null
+                && !placements.primaryOf(call.partition()).map(this::isWorking).orElse(true);
+        if (mayVanish) {
+            completed.run();
+        }
+        var writes = new PendingRequest.Writes(call, nowNanos(), mayVanish ? () -> {} : completed);
         boolean fast = call.acknowledgement() == Acknowledgement.FAST;
-        send(writes, route(call.partition()), (group, to) -> {
+        send(writes, node, (group, to) -> {
             var write =
                     new Replica.Write(group, 0, fast, writes.begunNanos, call.deadlineNanos(), actor, 0, operations);
             write.parts(mostBytesTo(writes.sentTo)).forEach(to::tell);
@@ -499,6 +506,7 @@ public final class PartitionRouter implements PartitionAccess {
         outgoingReads.flushIfStuck();
         stall().ifPresent(stall -> abandonRequestsTo(self, stall.reason()));
         long now = nowNanos();
+        paths.expire();
         smallReads.expire(now);
         largeReads.expire(now);
         waiting.forEach((correlation, request) -> {

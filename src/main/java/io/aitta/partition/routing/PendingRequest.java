@@ -232,14 +232,16 @@ abstract class PendingRequest {
     /** The writes of one call. Each position is completed once, even if several responses arrive. */
     static final class Writes extends PendingRequest {
         private final WriteObserver observer;
+        private final Runnable completed;
         private final int count;
         private final BitSet responded;
         private int missing;
 
-        Writes(PartitionId partition, long begunNanos, long deadlineNanos, int count, WriteObserver observer) {
-            super(partition, begunNanos, deadlineNanos);
-            this.observer = observer;
-            this.count = count;
+        Writes(WriteCall call, long begunNanos, Runnable completed) {
+            super(call.partition(), begunNanos, call.deadlineNanos());
+            this.observer = call.observer();
+            this.completed = completed;
+            this.count = call.operations().size();
             this.missing = count;
             this.responded = new BitSet(count);
         }
@@ -270,7 +272,9 @@ abstract class PendingRequest {
                 return;
             }
             responded.set(position);
-            missing--;
+            if (--missing == 0) {
+                completed.run();
+            }
             try {
                 observer.responded(position, response);
             } catch (RuntimeException e) {

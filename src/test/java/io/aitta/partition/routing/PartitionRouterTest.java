@@ -211,6 +211,30 @@ class PartitionRouterTest {
     }
 
     @Test
+    void writesForANewPrimaryWaitForTheOldOneOnlyUntilItIsLost() {
+        written(Acknowledgement.QUORUM, LONG, key("a"));
+        placements.primary = Optional.of(N3);
+        router.write(PARTITION, key("b"), Acknowledgement.QUORUM, deadline(LONG));
+        remote.get(N3).expectNoMessage(Duration.ZERO);
+
+        reachable(N2, false);
+        responses.await(1);
+        remote.get(N3).expectMessageClass(Replica.Write.class, Duration.ofNanos(WritePaths.MAX_HOLD_NANOS / 2));
+    }
+
+    @Test
+    void writesThatMayHaveBeenForwardedToALostPrimaryDelayNoOthers() {
+        placements.primary = Optional.of(N2);
+        reachable(N2, false);
+        router.write(PARTITION, key("a"), Acknowledgement.QUORUM, deadline(LONG));
+        remote.get(N3).expectMessageClass(Replica.Write.class);
+
+        placements.primary = Optional.of(N1);
+        router.write(PARTITION, key("b"), Acknowledgement.QUORUM, deadline(LONG));
+        remote.get(N1).expectMessageClass(Replica.Write.class, Duration.ofNanos(WritePaths.MAX_HOLD_NANOS / 2));
+    }
+
+    @Test
     void writesWithoutAResponseByTheDeadlineHaveAnUnknownOutcome() {
         written(Acknowledgement.QUORUM, Duration.ofMillis(50), key("a"), key("b"));
         assertThat(responses.await(2)).allMatch(WriteReply.Unknown.class::isInstance);

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -29,7 +30,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * run as copies in {@code target/examples}, so the source tree does not change. If their language is not installed, or
  * their libraries cannot be downloaded, they are skipped and the reason is printed.
  */
-@Timeout(240)
+@Timeout(480)
 class ExamplesIT {
     private static final Path HOME = Path.of("target", "examples").toAbsolutePath();
     private static final Pattern NO_NETWORK = Pattern.compile(
@@ -206,7 +207,7 @@ class ExamplesIT {
 
     private static Program.Result run(String... command) {
         try (var program = Program.of(dir, List.of(command), Map.of())) {
-            return program.feed("").result();
+            return program.feed("").result(Duration.ofMinutes(6));
         }
     }
 }

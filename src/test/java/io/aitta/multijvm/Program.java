@@ -120,9 +120,13 @@ final class Program implements AutoCloseable {
 
     /** Waits until the process has exited. */
     Result result() {
+        return result(END_LIMIT);
+    }
+
+    Result result(Duration limit) {
         try {
-            if (!process.waitFor(END_LIMIT.toSeconds(), TimeUnit.SECONDS)) {
-                throw new AssertionError("still running after " + END_LIMIT + "; it said: " + output() + errors());
+            if (!process.waitFor(limit.toSeconds(), TimeUnit.SECONDS)) {
+                throw new AssertionError("still running after " + limit + "; it said: " + output() + errors());
             }
             return new Result(process.exitValue(), Files.readAllBytes(out), errors());
         } catch (IOException e) {

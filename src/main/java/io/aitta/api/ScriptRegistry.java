@@ -4,7 +4,6 @@ import com.google.common.cache.Cache;
 import com.google.common.cache.CacheBuilder;
 import com.google.common.collect.Lists;
 import com.google.protobuf.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.redis.RedisException;
@@ -18,7 +17,6 @@ import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.Operation;
-import io.aitta.proto.record.v1.Outcome;
 import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.record.v1.RedisRequest;
 import io.aitta.proto.record.v1.Script;
@@ -215,15 +213,11 @@ public final class ScriptRegistry {
     }
 
     private static void requireSuccess(WriteReply.Done done) {
-        try {
-            var outcome = Outcome.parseFrom(done.outcome());
-            if (outcome.hasRejected()) {
-                throw ApiException.rejectedByReplica(outcome.getRejected());
-            } else if (outcome.getRedis().getKind() == RedisReply.Kind.ERROR) {
-                throw new RedisException(outcome.getRedis().getText().toStringUtf8());
-            }
-        } catch (InvalidProtocolBufferException corrupt) {
-            throw new IllegalStateException("an outcome does not decode", corrupt);
+        var outcome = done.decode();
+        if (outcome.hasRejected()) {
+            throw ApiException.rejectedByReplica(outcome.getRejected());
+        } else if (outcome.getRedis().getKind() == RedisReply.Kind.ERROR) {
+            throw new RedisException(outcome.getRedis().getText().toStringUtf8());
         }
     }
 

@@ -74,8 +74,7 @@ public record Change(
         if (event.getKind() == Event.Kind.KIND_RANGE_DELETED) {
             return new SlotRange(event.getFirstSlot(), event.getLastSlot());
         }
-        int slot = KeyHash.slotOf(event.getKey().toByteArray());
-        return new SlotRange(slot, slot);
+        return SlotRange.ofKey(event.getKey().toByteArray());
     }
 
     static Change of(Event event) {

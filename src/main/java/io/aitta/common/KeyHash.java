@@ -9,8 +9,8 @@ import java.util.Optional;
  * the whole key if it has none, modulo the number of slots. Each partition of a table owns a range of consecutive
  * slots ({@link SlotMap}). Redis Cluster gives keys the same slots, so its clients find the right node by themselves.
  *
- * <p>The hash tag is the text between the first '{' and the next '}', if it is not empty. Keys with the same tag are in
- * the same partition.
+ * <p>The hash tag is the text between the first '{' and the next '}', if it is not empty. Keys with the same tag have
+ * the same slot.
  */
 public final class KeyHash {
     /** The number of hash slots, independent of the partition count. */

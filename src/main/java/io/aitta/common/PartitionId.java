@@ -32,6 +32,11 @@ public record PartitionId(String table, long tableEpoch, int partition) implemen
                 Integer.parseInt(text.substring(slash + 1)));
     }
 
+    /** Another partition of the same table. */
+    public PartitionId sibling(int id) {
+        return new PartitionId(table, tableEpoch, id);
+    }
+
     @Override
     public int compareTo(PartitionId other) {
         int byTable = table.compareTo(other.table);

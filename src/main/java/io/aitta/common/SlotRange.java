@@ -2,7 +2,7 @@ package io.aitta.common;
 
 import java.util.Optional;
 
-/** The consecutive slots that a partition owns, both ends included. See {@link KeyHash}. */
+/** Consecutive slots, such as those of a partition, both ends included. See {@link KeyHash}. */
 public record SlotRange(int first, int last) {
     public static final SlotRange ALL = new SlotRange(0, KeyHash.SLOTS - 1);
 
@@ -36,6 +36,12 @@ public record SlotRange(int first, int last) {
         return overlaps(other)
                 ? Optional.of(new SlotRange(Math.max(first, other.first), Math.min(last, other.last)))
                 : Optional.empty();
+    }
+
+    /** The one slot of a key. */
+    public static SlotRange ofKey(byte[] key) {
+        int slot = KeyHash.slotOf(key);
+        return new SlotRange(slot, slot);
     }
 
     /** The slots of consecutive buckets, both ends included. */

@@ -1,13 +1,10 @@
 package io.aitta.kv;
 
-import static io.aitta.kv.RowLayout.PREFIX_BYTES;
-
 import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.RowLayout.ExpiryEntry;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.PriorityQueue;
@@ -23,9 +20,8 @@ final class DueEntries {
     /** Row keys that were read ahead in one bucket; not empty. */
     private record Run(ArrayDeque<byte[]> keys, boolean mayContinue) {}
 
-    private final PriorityQueue<Run> runs = new PriorityQueue<>(Comparator.<Run, byte[]>comparing(
-            run -> run.keys.getFirst(),
-            (a, b) -> Arrays.compareUnsigned(a, PREFIX_BYTES, a.length, b, PREFIX_BYTES, b.length)));
+    private final PriorityQueue<Run> runs =
+            new PriorityQueue<>(Comparator.comparing(run -> run.keys.getFirst(), RowLayout.ORDER_ACROSS_BUCKETS));
     private final RowReader rows;
     private final long nowMillis;
 

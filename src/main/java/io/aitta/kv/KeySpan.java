@@ -54,8 +54,7 @@ public record KeySpan(ByteString from, ByteString to) {
         if (KeyHash.tagOf(upToTag.toByteArray()).isEmpty() || !equals(intersection(ofPrefix(upToTag)))) {
             return SlotRange.ALL;
         }
-        int slot = KeyHash.slotOf(upToTag.toByteArray());
-        return new SlotRange(slot, slot);
+        return SlotRange.ofKey(upToTag.toByteArray());
     }
 
     /** The first key that is after all keys with this prefix; empty if there is none. */

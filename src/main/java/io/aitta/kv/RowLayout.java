@@ -12,6 +12,7 @@ import io.aitta.proto.record.v1.StoredValue;
 import io.aitta.proto.v1.HashField;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.function.BiConsumer;
 
 /**
@@ -37,6 +38,10 @@ public final class RowLayout {
 
     /** The length of the bucket and the type. */
     public static final int PREFIX_BYTES = 2;
+
+    /** Merges the rows of one type from several buckets. */
+    public static final Comparator<byte[]> ORDER_ACROSS_BUCKETS =
+            (a, b) -> Arrays.compareUnsigned(a, PREFIX_BYTES, a.length, b, PREFIX_BYTES, b.length);
 
     private static final byte[] EMPTY_ROW = new byte[0];
 

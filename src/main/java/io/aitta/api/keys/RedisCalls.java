@@ -134,8 +134,7 @@ public record RedisCalls(
                 Operations.encode(Operation.newBuilder().setRedis(redis), RequestValidator.stamp(header, 0)));
         command.check(invocation, redis.getTable(), partitions.nowMillis());
         var keys = DataCommands.keysOf(invocation);
-        var target = new Target(
-                routing, table, keys.isEmpty() ? 0 : routing.slotRule().slotOf(table, keys), header.getEpoch());
+        var target = new Target(routing, table, routing.slotRule().slotOf(table, keys), header.getEpoch());
         if (command.isRead()) {
             return read(target, GetOperation.newBuilder().setRedis(redis).build(), freshness, call);
         }
@@ -178,12 +177,7 @@ public record RedisCalls(
     }
 
     private static ExecuteResponse response(ResponseHeader header, RedisReply reply) {
-        // With a nil reply, the cursor is for the next attempt of a blocking command.
-        boolean isNil = reply.getKind() == RedisReply.Kind.NIL_ARRAY;
-        return ExecuteResponse.newBuilder()
-                .setHeader(header)
-                .setReply(isNil ? reply.toBuilder().clearNext().build() : reply)
-                .build();
+        return ExecuteResponse.newBuilder().setHeader(header).setReply(reply).build();
     }
 
     private static ApiException invalid(String message) {

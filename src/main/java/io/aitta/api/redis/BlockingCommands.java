@@ -38,8 +38,8 @@ final class BlockingCommands {
             }
         }
         var waiter = new Waiter(request, blocking);
-        // A pop must not overtake clients that wait. XREADGROUP cannot queue up: it may ask for its own pending
-        // entries.
+        // A pop must not overtake clients that wait. XREADGROUP cannot queue up, because it may ask for its own
+        // pending entries.
         if (blocking.type() != ValueType.VALUE_TYPE_STREAM
                 && request.services.blocked().hasRivalsOf(waiter)) {
             waiter.onTimeout = orElse(attempt, Reply.NIL_ARRAY);

@@ -7,7 +7,6 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.redis.Keys;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.node.security.AccessDenied;
 import io.aitta.node.security.Principal;
 import io.aitta.node.security.Role;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -111,15 +110,7 @@ final class Client {
     /** Checks a permission without an entry in the audit log. */
     boolean may(Role role, String anyTable) {
         var principal = caller;
-        if (principal == null) {
-            return false;
-        }
-        try {
-            principal.require(role, anyTable);
-            return true;
-        } catch (AccessDenied denied) {
-            return false;
-        }
+        return principal != null && principal.has(role, anyTable);
     }
 
     Map<ByteString, Subscription> subscriptions(Subscription.Kind kind) {

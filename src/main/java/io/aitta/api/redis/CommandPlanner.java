@@ -117,7 +117,8 @@ final class CommandPlanner {
         // As with GET, a single value is exempt from the reply size limit.
         if (replyItems > 1) {
             request.requireReplyFits(
-                    replyBytes, command.split() == DataCommand.Split.NEVER ? Request.FEWER_FIELDS : Request.FEWER_KEYS);
+                    replyBytes,
+                    command.split() == DataCommand.Split.NEVER ? Request.FEWER_ELEMENTS : Request.FEWER_KEYS);
         }
     }
 

@@ -114,12 +114,7 @@ final class KeyspaceNotifications {
                         Databases.labelOf(id.table()), change, message -> subscriptions.deliver(id.table(), message));
             }
             if (entry.changes().hasSplit()) {
-                follow(
-                        new PartitionId(
-                                id.table(),
-                                id.tableEpoch(),
-                                entry.changes().getSplit().getChild()),
-                        entry.index());
+                follow(id.sibling(entry.changes().getSplit().getChild()), entry.index());
             }
         }
 

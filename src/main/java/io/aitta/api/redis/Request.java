@@ -22,7 +22,7 @@ final class Request extends Arguments {
     /** The hint included in the error for an oversized reply. */
     static final String FEWER_KEYS = "ask for fewer keys";
 
-    static final String FEWER_FIELDS = "scan the collection, or ask for fewer elements";
+    static final String FEWER_ELEMENTS = "scan the collection, or ask for fewer elements";
 
     /** The maximum size of an atomic operation in bytes. It leaves space for its session stamp. */
     private static final int MAX_AT_ONCE = SizeLimits.OPERATION - 1024;

@@ -67,7 +67,7 @@ final class ScriptCommands {
     }
 
     private static boolean has(Request request, Role role) {
-        return request.client.caller != null && request.client.caller.has(role, request.client.table);
+        return request.client.may(role, request.client.table);
     }
 
     private static CompletableFuture<Reply> script(Request request) {

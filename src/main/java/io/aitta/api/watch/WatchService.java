@@ -4,7 +4,6 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
-import io.aitta.api.SlotRule;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.common.KeyHash;
 import io.aitta.common.SlotRange;
@@ -37,8 +36,7 @@ public record WatchService(ChangeAccess changes, Routing routing, RequestValidat
             checks.key(name, isKey ? "key" : "prefix");
         }
         boolean isInOne = isKey || KeyHash.tagOf(name.toByteArray()).isPresent();
-        int slot = SlotRule.slotOf(name);
-        var slots = isInOne ? new SlotRange(slot, slot) : SlotRange.ALL;
+        var slots = isInOne ? SlotRange.ofKey(name.toByteArray()) : SlotRange.ALL;
         var span = isKey ? KeySpan.ofKey(name) : KeySpan.ofPrefix(name);
         var token = request.getToken().isEmpty()
                 ? Optional.<WatchToken>empty()

@@ -83,6 +83,11 @@ public class Arguments {
         return position < size() && choice(position, option) == 0;
     }
 
+    /** @param arity as in Redis: the number of arguments with the name, or if negative, their minimum */
+    boolean hasArity(int arity) {
+        return arity >= 0 ? size() == arity : size() >= -arity;
+    }
+
     void requireAtMost(int arguments) {
         if (size() > arguments) {
             throw RedisException.syntax();

@@ -136,7 +136,7 @@ public final class DataCommand {
 
     Action prepare(RedisCommand command, TableSettings table, long nowMillis, boolean isWhole) {
         var call = new Invocation(name, command, table, nowMillis, isWhole);
-        if (arity >= 0 ? call.size() != arity : call.size() < -arity) {
+        if (!call.hasArity(arity)) {
             throw call.wrongArity();
         }
         var action = definition.prepare(call);

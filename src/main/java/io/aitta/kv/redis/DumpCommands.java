@@ -131,10 +131,7 @@ public final class DumpCommands {
         long millis = nonNegative(call, 2, "TTL");
         var type = collectionType(call, 3);
         long offset = nonNegative(call, 4, "offset");
-        boolean ifAbsent = call.word(5).equals("NX");
-        if (!ifAbsent && !call.word(5).equals("REPLACE")) {
-            throw RedisException.syntax();
-        }
+        boolean ifAbsent = call.choice(5, "NX", "REPLACE") == 0;
         var elements = countedElements(call, 6);
         return keys -> {
             if (keys.get(key).isPresent() ? offset == 0 && ifAbsent : offset > 0) {

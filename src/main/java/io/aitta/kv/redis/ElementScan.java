@@ -6,7 +6,6 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
-import io.aitta.kv.Scores;
 import io.aitta.kv.SortedSetValue;
 import io.aitta.kv.SortedSetValue.Entry;
 import io.aitta.proto.v1.RedisReply;
@@ -86,7 +85,7 @@ final class ElementScan {
     }
 
     private boolean add(KeySpace keys, Entry entry) {
-        return add(keys, entry.member(), ByteString.copyFromUtf8(Scores.format(entry.score())));
+        return add(keys, entry.member(), Replies.number(entry.score()).getText());
     }
 
     /** Adds an element if its name, which comes first, matches. Always returns true. */

@@ -30,10 +30,7 @@ final class LuaReplies {
     }
 
     static ByteString format(double number) {
-        boolean isInteger = number == (long) number && Math.abs(number) <= 0x1p62;
-        return isInteger || Double.isNaN(number)
-                ? ByteString.copyFromUtf8(isInteger ? Long.toString((long) number) : "nan")
-                : Replies.number(number).getText();
+        return Replies.number(number).getText();
     }
 
     static RedisReply error(String text) {

@@ -153,7 +153,7 @@ final class ScriptCall {
     }
 
     private static Arguments requireArity(Arguments arguments, int arity) {
-        if (arity >= 0 ? arguments.size() != arity : arguments.size() < -arity) {
+        if (!arguments.hasArity(arity)) {
             throw new RedisException("ERR Wrong number of args calling Redis command from script");
         }
         return arguments;

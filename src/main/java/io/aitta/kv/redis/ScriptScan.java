@@ -51,7 +51,6 @@ record ScriptScan(KeySpace keys, Predicate<ByteString> isAccessible, Runnable ch
                 }
             });
         }
-        return Replies.array(
-                Replies.bulk(Integer.toString(bucket > keys.slots().lastBucket() ? 0 : bucket)), Replies.bulks(found));
+        return ScanOptions.reply(bucket > keys.slots().lastBucket() ? 0 : bucket, found);
     }
 }

@@ -10,7 +10,6 @@ import io.aitta.kv.KeySpace;
 import io.aitta.kv.Rejected;
 import io.aitta.kv.redis.DataCommand.Action;
 import io.aitta.kv.stream.StreamId;
-import java.util.stream.IntStream;
 
 /** Registers the commands on streams, and implements those on entries. */
 final class StreamCommands {
@@ -49,8 +48,7 @@ final class StreamCommands {
             throw call.wrongArity();
         }
         require(!hasSequence || !StreamId.ZERO.equals(given), "The ID specified in XADD must be greater than 0-0");
-        var fields =
-                IntStream.range(at + 1, call.size()).mapToObj(call::newValue).toList();
+        var fields = call.newValuesFrom(at + 1);
         if (Replies.bulks(fields).getSerializedSize() > MAX_ENTRY_BYTES) {
             throw RedisException.tooLarge("stream entry", MAX_ENTRY_BYTES);
         }

@@ -56,7 +56,7 @@ final class StreamGroupCommands {
     }
 
     static Invocation withSize(Invocation call, int arity) {
-        if (arity >= 0 ? call.size() != arity : call.size() < -arity) {
+        if (!call.hasArity(arity)) {
             throw call.wrongSubcommandArity();
         }
         return call;

@@ -105,8 +105,7 @@ final class PrimaryReporter extends AbstractBehavior<PrimaryReporter.Message> {
         PartitionInfo partition = topology.partition(id).orElse(null);
         if (partition == null) {
             // A replica may apply a split before its node learns of the child.
-            boolean isChild = topology.partition(new PartitionId(id.table(), id.tableEpoch(), 0))
-                    .isPresent();
+            boolean isChild = topology.partition(id.sibling(0)).isPresent();
             return !isChild
                     && !id.equals(PartitionId.META)
                     && id.tableEpoch() <= topology.epoch().value();

@@ -101,8 +101,7 @@ public final class PartitionInfo extends RecordView<PartitionRecord> {
     /** The partition from which this one is being split. A split is over when the child has reported a primary. */
     public Optional<PartitionId> splittingFrom() {
         return message().hasParent() && message().getTerm() == 0
-                ? Optional.of(
-                        new PartitionId(id.table(), id.tableEpoch(), message().getParent()))
+                ? Optional.of(id.sibling(message().getParent()))
                 : Optional.empty();
     }
 

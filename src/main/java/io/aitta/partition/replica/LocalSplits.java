@@ -28,7 +28,7 @@ record LocalSplits(ReplicaContext node) {
     Optional<PartitionInfo> parentOf(PartitionId id) {
         return find(id).map(PartitionInfo::message)
                 .filter(child -> child.hasParent())
-                .flatMap(child -> find(new PartitionId(id.table(), id.tableEpoch(), child.getParent())));
+                .flatMap(child -> find(id.sibling(child.getParent())));
     }
 
     /** Whether this node knows the table but not the partition, so that its topology is older than a split. */

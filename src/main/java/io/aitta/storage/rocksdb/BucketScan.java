@@ -1,13 +1,10 @@
 package io.aitta.storage.rocksdb;
 
-import static io.aitta.kv.RowLayout.PREFIX_BYTES;
-
 import com.google.protobuf.ByteString;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.RowLayout;
 import io.aitta.kv.Selection;
 import io.aitta.kv.SlotRanges;
-import java.util.Arrays;
 import java.util.PriorityQueue;
 import org.rocksdb.RocksDBException;
 
@@ -23,8 +20,7 @@ final class BucketScan {
     private final int lastBucket;
 
     /** In a merge, the next row key of each bucket other than the current one. */
-    private final PriorityQueue<byte[]> heads =
-            new PriorityQueue<>((a, b) -> Arrays.compareUnsigned(a, PREFIX_BYTES, a.length, b, PREFIX_BYTES, b.length));
+    private final PriorityQueue<byte[]> heads = new PriorityQueue<>(RowLayout.ORDER_ACROSS_BUCKETS);
 
     /** The first bucket that has not been entered, and where to enter it. */
     private int nextBucket;

@@ -113,8 +113,7 @@ final class RocksReplica implements ReplicaStore {
     }
 
     private void split(long index, long term, Effects effects) throws RocksDBException {
-        var child = new PartitionId(
-                partition.table(), partition.tableEpoch(), effects.getSplit().getChild());
+        var child = partition.sibling(effects.getSplit().getChild());
         var departing = SlotRanges.decode(effects.getSplit().getSlots());
         var departingRows = RowKeys.rowsOf(applyState.getDataId(), departing);
         var written = RowLayout.rowsOf(effects, SlotRanges.of(applyState));

@@ -1,7 +1,6 @@
 package io.aitta.storage.rocksdb;
 
 import com.google.common.primitives.Longs;
-import io.aitta.common.KeyHash;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.SlotRanges;
@@ -280,9 +279,8 @@ public final class RocksStore implements Store {
         }
         var state = replica.applyState();
         var slots = SlotRanges.of(state);
-        var buckets = IntStream.iterate(
-                        slots.first(), slot -> slot < slots.last(), slot -> slot + KeyHash.SLOTS_PER_BUCKET)
-                .mapToObj(slot -> RowKeys.rowsOf(state.getDataId(), new SlotRange(slot, slot)))
+        var buckets = IntStream.rangeClosed(slots.firstBucket(), slots.lastBucket())
+                .mapToObj(bucket -> RowKeys.rowsOf(state.getDataId(), SlotRange.ofBuckets(bucket, bucket)))
                 .toList();
         return engine.guard()
                 .inside(

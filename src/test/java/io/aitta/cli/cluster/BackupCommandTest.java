@@ -8,8 +8,11 @@ import io.aitta.cli.tools.backup.BackupCreator;
 import io.aitta.cli.tools.backup.BackupDirectory;
 import io.aitta.cli.tools.backup.BackupSource;
 import io.aitta.client.transport.GrpcProxy;
+import io.aitta.proto.v1.BackupPosition;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.CreateTableResponse;
+import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.Topology;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import io.grpc.ServerCall;
@@ -17,6 +20,7 @@ import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
@@ -44,7 +48,7 @@ class BackupCommandTest extends SingleNodeFixture {
     @BeforeEach
     void backUp() throws Exception {
         createTable("users", 1);
-        var source = BackupSource.of(aitta.client(), Duration.ofSeconds(30));
+        var source = new WithThreeReplicas(BackupSource.of(aitta.client(), Duration.ofSeconds(30)));
         var options = new BackupCreator.Options(Optional.of("users"), false, false);
         new BackupCreator(new BackupDirectory(dir), source, options, now -> {}, trouble -> {}).run();
         dropTable("users");
@@ -67,10 +71,31 @@ class BackupCommandTest extends SingleNodeFixture {
                 .run("--timeout", "10m", "repl");
         assertThat(result.err())
                 .contains("there is no table 'nosuch' in this cluster")
-                .hasLineCount(1);
+                .contains("table 'users' has 1 replicas here, it had 3")
+                .hasLineCount(2);
         assertThat(result.out()).contains("restored 0 keys");
         for (String request : new String[] {"GetTopology", "ListTables", "ListNodes"}) {
             assertThat(minutes.get("aitta.v1.Admin/" + request)).as(request).isPositive();
+        }
+    }
+
+    /** Reports more replicas than the one node can restore. */
+    private record WithThreeReplicas(BackupSource real) implements BackupSource {
+        @Override
+        public Topology topology() {
+            var topology = real.topology().toBuilder();
+            topology.getTablesBuilderList().forEach(table -> table.setReplicas(3));
+            return topology.build();
+        }
+
+        @Override
+        public Instant now() {
+            return real.now();
+        }
+
+        @Override
+        public Reading read(Table table, int partition, Optional<BackupPosition> after) {
+            return real.read(table, partition, after);
         }
     }
 

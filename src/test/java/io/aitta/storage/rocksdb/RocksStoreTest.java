@@ -17,6 +17,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
+import io.aitta.proto.record.v1.ApplyStateRecord;
 import io.aitta.proto.record.v1.Effects;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.raft.Membership;
@@ -277,8 +278,10 @@ class RocksStoreTest {
             assertThatThrownBy(() -> apply(dropped, set("k", "x"))).isInstanceOf(StoreException.class);
 
             var remade = store.replica(P);
-            assertThat(remade.applyState().getAppliedIndex()).isZero();
-            assertThat(remade.applyState().getRevision()).isZero();
+            assertThat(remade.applyState().toBuilder().clearDataId().build())
+                    .isEqualTo(ApplyStateRecord.newBuilder()
+                            .setRecordVersion(Rows.RECORD_VERSION)
+                            .build());
             assertThat(Writes.rows(remade)).isEmpty();
             apply(remade, set("k", "new", stamp("client", 1)));
         }

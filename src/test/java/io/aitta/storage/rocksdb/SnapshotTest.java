@@ -14,6 +14,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.common.PartitionId;
 import java.nio.file.Path;
+import java.util.HashSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
@@ -284,12 +285,15 @@ class SnapshotTest {
             }
         });
         reader.start();
+        var dataIds = new HashSet<Integer>();
         for (int i = 0; i < 30; i++) {
             transferSnapshot(from, to, 1000);
+            dataIds.add(to.applyState().getDataId());
         }
         done.set(true);
         reader.join(10_000);
         assertThat(failed.get()).isNull();
+        assertThat(dataIds).hasSize(30);
     }
 
     @Test

@@ -121,7 +121,7 @@ public final class ApiException extends RuntimeException {
         return of(rejected.getReason(), rejected.getMessage()).with(metadata);
     }
 
-    /** Returns the error for a value operation on a key that holds a hash. */
+    /** Returns the error for a value operation on a key that holds a collection. */
     public static ApiException wrongType(ValueType type) {
         return of(
                 ErrorReason.WRONG_TYPE,

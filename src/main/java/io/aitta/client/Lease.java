@@ -56,8 +56,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Begins a transaction that succeeds only if nobody else has acquired the lock. Its keys need the same hash tag as
-     * the lock's name.
+     * Begins a transaction that succeeds only if nobody else has acquired the lock. In a sharded table, its keys need
+     * the same hash tag as the lock's name.
      */
     public Transaction.Builder ifHeld() {
         return Transaction.builder().when(key, isOwn());

@@ -6,8 +6,7 @@ import io.aitta.proto.v1.TransactionRequest;
 /**
  * Conditions and two lists of operations. If all conditions hold, the first list is executed, otherwise the second,
  * atomically and in isolation from other writes. In a sharded table all keys need one slot, which keys with the same hash
- * tag have:
- * {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
+ * tag have: {@code account:{42}:balance} and {@code account:{42}:log}. Immutable.
  *
  * <pre>{@code
  * Transaction buy = Transaction.builder()

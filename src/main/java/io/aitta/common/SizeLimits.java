@@ -39,7 +39,7 @@ public final class SizeLimits {
     /** The maximum size of the rows that an operation reads. It bounds how long the partition is busy with it. */
     public static final int OPERATION_READS = 64 << 20;
 
-    /** The maximum size of the rows that an operation writes. The row of each hash field repeats the key. */
+    /** The maximum size of the rows that an operation writes. Each row of a collection repeats the key. */
     public static final int OPERATION_ROWS = 16 << 20;
 
     /** The maximum size of a log entry with several operations, apart from the sessions that it evicts. */
@@ -52,7 +52,7 @@ public final class SizeLimits {
     public static final int ENTRY_WORK = 16 << 20;
 
     /**
-     * The approximate size of hash fields that are read together. With one more field of maximum size, they still fit
+     * The approximate size of the elements that are read together. With one more of maximum size, they still fit
      * into a message.
      */
     public static final int FIELDS_READ = 256 << 10;

@@ -18,7 +18,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Translates between the stored rows of a collection of any type and its {@link Element}s. An instance decodes the rows of one collection, in order. */
+/**
+ * Translates between the stored rows of a collection of any type and its {@link Element}s. An instance decodes the rows
+ * of one collection, in order.
+ */
 public final class ElementCodec {
     /** The changes of a list that write only new items. Others move items to new rows. */
     private static final Set<String> LIST_WRITES = Set.of("lpush", "rpush", "lset");

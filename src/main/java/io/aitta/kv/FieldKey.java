@@ -5,8 +5,8 @@ import com.google.protobuf.UnsafeByteOperations;
 import java.nio.ByteBuffer;
 
 /**
- * A field of a key's hash. Its row key consists of the key, with a byte 255 after each zero byte, then two zero bytes,
- * then the field's name. So rows are sorted by key and then by name, and all rows of a key have a prefix that no other
+ * A row of a collection. Its row key consists of the key, with a byte 255 after each zero byte, then two zero bytes,
+ * then the row's name. So rows are sorted by key and then by name, and all rows of a key have a prefix that no other
  * key's rows have.
  *
  * @param key not empty

@@ -104,7 +104,7 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         return isNamed ? namedMillis : table.getDefaultTimeToLiveMillis();
     }
 
-    /** A missing key has version 0 and equals no value. Comparing a hash with a value is rejected. */
+    /** A missing key has version 0 and equals no value. Comparing a collection with a value is rejected. */
     boolean holds(Condition condition, ByteString key) throws Rejected {
         return switch (condition.getKindCase()) {
             case EXISTS -> keys.get(key).isPresent() == condition.getExists();
@@ -114,7 +114,7 @@ record KeyWrites(KeySpace keys, TableSettings table) {
         };
     }
 
-    /** The value of a key as a client gets it; empty if the key is missing. A hash is rejected. */
+    /** The value of a key as a client gets it; empty if the key is missing. A collection is rejected. */
     Optional<PreviousValue> previous(ByteString key) throws Rejected {
         return Strings.get(keys, key).map(value -> {
             var stored = keys.get(key).orElseThrow();

@@ -172,7 +172,6 @@ public final class FakePartitions implements PartitionAccess {
         return states.computeIfAbsent(partition, unused -> new State());
     }
 
-    /** One partition, with a log entry for each operation. */
     /** These partitions know no topology. Each owns all slots, and would reject an operation that expects fewer. */
     private static byte[] withoutSlots(byte[] operation) {
         try {
@@ -185,6 +184,7 @@ public final class FakePartitions implements PartitionAccess {
         }
     }
 
+    /** One partition, with a log entry for each operation. */
     private final class State {
         private final MemoryState stored = new MemoryState();
         private long index;

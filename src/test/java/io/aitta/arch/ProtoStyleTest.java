@@ -37,7 +37,10 @@ class ProtoStyleTest {
             HttpProto.getDescriptor(),
             OptionsProto.getDescriptor());
 
-    /** Services and responses keep the short names that the methods share. Error reasons are sent by name, and the kinds of Redis replies have RESP's names. */
+    /**
+     * Services and responses keep the short names that the methods share. Error reasons are sent by name, and the kinds
+     * of Redis replies have RESP's names.
+     */
     private static final String RULES =
             """
             {"version": "v2", "breaking": {"use": ["FILE"]}, "lint": {"use": ["STANDARD"], "except": ["SERVICE_SUFFIX",

@@ -67,8 +67,7 @@ final class AdminValidator {
                             + " numbered from 0, and a table has "
                             + TopologyState.MAX_PARTITIONS + " at most");
         }
-        // An existing table never changes its number of partitions. A table that this node does not know yet may have
-        // more.
+        // This also rejects the child of a split until this node has learned of it.
         tableIfKnown(topology, table)
                 .filter(known -> partition >= known.getPartitions())
                 .ifPresent(known -> {

@@ -99,7 +99,7 @@ final class Request extends Arguments {
         return table().redisSettings(services.limits());
     }
 
-    /** The slot of an atomic request. Throws CROSSSLOT if the table does not allow them together. */
+    /** The slot of an atomic request. Throws CROSSSLOT if the table does not allow its keys together. */
     int slotOf(List<ByteString> keys) {
         return services.routing().slotRule().find(table(), keys).orElseThrow(Request::crossSlot);
     }

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
-/** A blocked command. Once it is passed to {@link BlockedClients}, the lock of that guards its fields. */
+/** A blocked command. Once it is passed to {@link BlockedClients}, that object's lock guards its fields. */
 final class Waiter implements Plan {
     /** The heap size of a {@link WaitQueue} with its feed. */
     private static final int QUEUE_BYTES = 1024;

@@ -222,7 +222,7 @@ final class PartitionReader {
         }
     }
 
-    /** Makes one event for each key. Consecutive fields of a hash share events of limited size. */
+    /** Makes one event for each key. Consecutive rows of a collection share events of limited size. */
     private static List<Event> events(List<Row> rows) {
         var events = new ArrayList<Event>(rows.size());
         Event.Builder fields = null;

@@ -184,7 +184,7 @@ final class TableCommand extends CommandGroup {
             name = "list",
             description = {
                 "Lists all tables.",
-                "KIND is sharded or single-partition. TTL and READS are the defaults of requests. "
+                "KIND is sharded or single (one partition). TTL and READS are the defaults of requests. "
                         + "CREATED is the epoch that created the table, LEARNERS the number of asynchronous replicas "
                         + "in each zone, and SHORT the number of partitions with too few replicas."
             },

@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
-/** Lists the Redis commands on keys, and runs them. Thread-safe. */
+/** Collects the Redis commands on keys, and runs them. Thread-safe. */
 public final class DataCommands {
     private static final Map<ByteString, DataCommand> COMMANDS = new HashMap<>();
 

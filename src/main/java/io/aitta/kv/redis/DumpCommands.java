@@ -102,7 +102,7 @@ public final class DumpCommands {
         return options;
     }
 
-    /** DUMPPART key type cursor [count]. The reply is the next cursor and the elements. The first and the last cursor are empty. */
+    /** DUMPPART key type cursor [count]. The reply is the next cursor, empty at the end, and the elements. */
     private static Action dumpPart(Invocation call) {
         var type = collectionType(call, 2);
         long count = call.hasAfter(3) ? nonNegative(call, 4, "count") : Long.MAX_VALUE;

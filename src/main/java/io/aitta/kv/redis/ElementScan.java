@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 /**
  * One page of SSCAN, ZSCAN or HSCAN. The cursors of the first two are positions in the collection, so no node has to
  * remember them. The position in a hash is a name, which does not fit into a cursor: the Redis port keeps those, and
- * the HSCAN of this class, which scripts use, returns all matches at once.
+ * the HSCAN of this class, which scripts and gRPC use, returns all matches at once.
  */
 final class ElementScan {
     private static final long DEFAULT_COUNT = 10;

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.SizeLimits;
 import io.aitta.proto.record.v1.Publication;
 
-/** The arguments of PUBLISH and SPUBLISH. Methods throw {@link RedisException}. */
+/** PUBLISH and SPUBLISH: their arguments, and their form in scripts. Methods throw {@link RedisException}. */
 public final class Publications {
     /** Each message's channel is matched against all patterns, which is slow for long names. */
     private static final int MAX_CHANNEL_BYTES = 4096;

@@ -58,7 +58,7 @@ public final class OfflineStore {
         final PartitionId partition;
         ApplyStateRecord applyState;
         final long[] kinds = new long[RowLayout.EXPIRY + 1];
-        /** The number of fields that the hashes should have. */
+        /** The number of rows that the collections should have. */
         long fields;
 
         long bytes;
@@ -144,8 +144,9 @@ public final class OfflineStore {
             if (found.fields != found.kinds[RowLayout.FIELD]) {
                 problem(
                         found.partition,
-                        "the fields of hashes",
-                        "there are " + found.kinds[RowLayout.FIELD] + ", and the hashes should have " + found.fields);
+                        "the rows of collections",
+                        "there are " + found.kinds[RowLayout.FIELD] + ", and the collections should have "
+                                + found.fields);
             }
             replicas.add(new Replica(
                     found.partition,

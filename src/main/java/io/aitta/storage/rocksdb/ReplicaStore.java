@@ -78,8 +78,8 @@ public interface ReplicaStore {
     }
 
     /**
-     * Estimates how many keys are selected, and how large they and their values are, without the fields of
-     * hashes.
+     * Estimates how many keys are selected, and how large they and their values are, without the rows of
+     * collections.
      *
      * @param nowMillis keys that expired at or before this time are omitted if all keys are counted
      * @return exact up to 10,000 keys. Above that, the error is mostly below a third if sizes are similar everywhere.
@@ -130,7 +130,7 @@ public interface ReplicaStore {
                 long nowMillis);
 
         /**
-         * Reads all fields of hashes, then all keys, each bucket by bucket. Expired ones are included.
+         * Reads all rows of collections, then all keys, each bucket by bucket. Expired ones are included.
          *
          * @param after the {@code next} of the previous page; null to start with the first row
          * @param maxRows at least 1

@@ -54,8 +54,8 @@ class SplitNetworkIT {
             stale.overwriteAll();
             stale.readFromTheNode().verifyNoneIsStale();
 
-            Await.until(() -> lonely + " rejects all quickly", NOTICE_LIMIT, () -> rejectsAllQuickly(lonely));
-            responsesEventualReads(lonely);
+            Await.until(() -> lonely + " rejects all quickly", NOTICE_LIMIT, () -> rejectsAllQuickly(lonely, table));
+            servesEventualReads(lonely, table);
             stage.say("%s rejects writes and strong reads, and serves EVENTUAL ones", lonely);
             assertThat(isUnavailable(() -> watch.forEachRemaining(response -> {})))
                     .as("the watch, which gets no more changes, is ended")
@@ -126,12 +126,12 @@ class SplitNetworkIT {
         return node.log().split("This node begins the cluster", -1).length - 1;
     }
 
-    private static boolean rejectsAllQuickly(NodeProcess node) {
+    private static boolean rejectsAllQuickly(NodeProcess node, String table) {
         var kv = KvGrpc.newBlockingStub(node.channel());
         for (int i = 0; i < KEYS; i++) {
             var key = Load.bytes("minority-" + i);
-            var set = SetRequest.newBuilder().setTable("default").setKey(key).build();
-            var get = GetRequest.newBuilder().setTable("default").setKey(key).build();
+            var set = SetRequest.newBuilder().setTable(table).setKey(key).build();
+            var get = GetRequest.newBuilder().setTable(table).setKey(key).build();
             boolean rejected = isUnavailable(() -> kv.withDeadlineAfter(QUICKLY.toMillis(), TimeUnit.MILLISECONDS)
                             .set(set))
                     && isUnavailable(() -> kv.withDeadlineAfter(QUICKLY.toMillis(), TimeUnit.MILLISECONDS)
@@ -152,11 +152,11 @@ class SplitNetworkIT {
         }
     }
 
-    private static void responsesEventualReads(NodeProcess node) {
+    private static void servesEventualReads(NodeProcess node, String table) {
         var kv = KvGrpc.newBlockingStub(node.channel());
         for (int i = 0; i < KEYS; i++) {
             var get = GetRequest.newBuilder()
-                    .setTable("default")
+                    .setTable(table)
                     .setKey(Load.bytes("minority-" + i))
                     .setConsistency(ReadConsistency.READ_CONSISTENCY_EVENTUAL)
                     .build();

@@ -121,7 +121,12 @@ class WatchTest {
     @Test
     @Tag("slow")
     void a_change_is_pushed_to_clients_at_once() throws Exception {
-        var topology = FakeTopology.of(4, "default", 10_000);
+        var large = FakeTopology.of(4, "default", 250).toBuilder();
+        for (int i = 1; i < 40; i++) {
+            var other = FakeTopology.of(4, "t" + i, 250);
+            large.addAllTables(other.getTablesList()).addAllPartitions(other.getPartitionsList());
+        }
+        var topology = large.build();
         open.topology.publish(topology);
         var seen = new LinkedBlockingQueue<Long>();
         var address = open.server.address();

@@ -6,6 +6,8 @@ import io.aitta.orchestrator.topology.Topology;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -16,6 +18,9 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class PlannerTimingTest {
     private static final int RUNS = 5;
+    private static final int PARTITIONS = 250;
+    private static final List<String> TABLES =
+            IntStream.range(0, 40).mapToObj(i -> "t" + i).toList();
     private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 
     @Test
@@ -23,13 +28,12 @@ class PlannerTimingTest {
         PlanWorld joinedInOneZone = joined(1);
         PlanWorld joined = joined(5);
         assertThat(cpuMillis("nothing to do", large(5))).isLessThan(1_000);
-        assertThat(cpuMillis("balance to be looked at", large(5).balance("t"))).isLessThan(1_000);
+        assertThat(cpuMillis("balance to be looked at", balanceDue(large(5)))).isLessThan(1_000);
         assertThat(cpuMillis("two nodes joined", joined)).isLessThan(1_000);
         assertThat(cpuMillis("two nodes joined, all in one zone", joinedInOneZone))
                 .isLessThan(1_000);
         assertThat(cpuMillis("one node lost", large(5).lost("n07"))).isLessThan(1_000);
-        assertThat(cpuMillis(
-                        "one node lost and balance due", large(5).lost("n07").balance("t")))
+        assertThat(cpuMillis("one node lost and balance due", balanceDue(large(5).lost("n07"))))
                 .isLessThan(1_000);
         assertThat(joined.planned()).as("nearly all at once").hasSizeBetween(1_100, 1_154);
         assertThat(cpuMillis("five nodes joined the learners' zone", joinedLearners()))
@@ -41,11 +45,17 @@ class PlannerTimingTest {
         for (int node = 0; node < 50; node++) {
             world.node(node < 10 ? "n0" + node : "n" + node, "z" + node % zones, 1);
         }
-        return world.placed("t", 3, 10_000);
+        TABLES.forEach(name -> world.placed(name, 3, PARTITIONS));
+        return world;
+    }
+
+    private static PlanWorld balanceDue(PlanWorld world) {
+        TABLES.forEach(world::balance);
+        return world;
     }
 
     private static PlanWorld joined(int zones) {
-        return large(zones).node("n50", "z0", 1).node("n51", "z" + 1 % zones, 1).balance("t");
+        return balanceDue(large(zones).node("n50", "z0", 1).node("n51", "z" + 1 % zones, 1));
     }
 
     /** Most replicas are on nodes of other zones, and only learners must still move. */
@@ -54,12 +64,12 @@ class PlannerTimingTest {
         for (int node = 0; node < 50; node++) {
             world.node("n" + node, node < 30 ? "z0" : "z" + (1 + node % 2), 1);
         }
-        world.placed("t", 3, 10_000).change("t", table -> table.withLearners("z0", 1));
+        TABLES.forEach(name -> world.placed(name, 3, PARTITIONS).change(name, table -> table.withLearners("z0", 1)));
         world.planned().forEach(world::carryOut);
         for (int node = 50; node < 55; node++) {
             world.node("n" + node, "z0", 1);
         }
-        world.balance("t").planned().forEach(world::carryOut);
+        balanceDue(world).planned().forEach(world::carryOut);
         return world;
     }
 

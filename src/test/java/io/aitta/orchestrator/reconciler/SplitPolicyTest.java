@@ -186,7 +186,8 @@ class SplitPolicyTest {
                     large.decisionMillis.get(large.decisionMillis.size() / 2),
                     Collections.max(large.decisionMillis));
             assertThat(bytes.getMax() - bytes.getMin()).isLessThan((long) bytes.getAverage() / 10);
-            assertThat(primaries.getMax() - primaries.getMin()).isLessThanOrEqualTo(2);
+            // Each table rounds its own shares, so the difference grows with the cluster.
+            assertThat(primaries.getMax() - primaries.getMin()).isLessThanOrEqualTo((long) primaries.getAverage() / 10);
         }
         assertThat(large.topology.partitionCount()).isGreaterThan(4_000);
     }

@@ -472,12 +472,14 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             var wanted = group.stream().filter(this::mayRun).toList();
             var running = wanted.isEmpty()
                     ? CompletableFuture.<Void>completedFuture(null)
-                    : services.runner().run(wanted, client.readLevel, services.deadline());
-            if (running.isDone()) {
-                // A local read completed synchronously.
-                take(partition, group);
-            } else {
+                    : services.runner().runFirst(wanted, client.readLevel, services.deadline());
+            if (!running.isDone()) {
                 running.thenRun(() -> later.invoke(() -> take(partition, group)));
+            } else if (group.get(group.size() - 1).isPending()) {
+                // Local reads have used up their turn. A callback from this thread would not release it.
+                materializer().executionContext().execute(() -> later.invoke(() -> take(partition, group)));
+            } else {
+                take(partition, group);
             }
         }
 
@@ -490,10 +492,13 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteString, ByteString>
             return step.error == null;
         }
 
-        private void take(PartitionId partition, List<Step> done) {
+        private void take(PartitionId partition, List<Step> group) {
             var queue = queues.get(partition);
-            queue.groupIsDone();
-            for (Step step : done) {
+            queue.groupIsDone(group);
+            for (Step step : group) {
+                if (step.isPending()) {
+                    continue;
+                }
                 int bytes = step.outcome == null ? 0 : step.outcome.getSerializedSize();
                 // CommandPlanner serializes a part that has a successor.
                 boolean isPacked =

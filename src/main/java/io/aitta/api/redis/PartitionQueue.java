@@ -1,5 +1,6 @@
 package io.aitta.api.redis;
 
+import com.google.common.collect.Lists;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -55,7 +56,13 @@ final class PartitionQueue {
         return group.size() < (next.isRead() ? MAX_READS : MAX_WRITES);
     }
 
-    void groupIsDone() {
+    /** Steps of the group that are still pending begin the next one. */
+    void groupIsDone(List<Step> group) {
+        for (Step step : Lists.reverse(group)) {
+            if (step.isPending()) {
+                continued.addFirst(step);
+            }
+        }
         isBusy = false;
     }
 

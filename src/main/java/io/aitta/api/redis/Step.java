@@ -53,6 +53,9 @@ final class Step {
     /** Whether it was sent at least once with an unknown outcome. */
     boolean isPerhapsDone;
 
+    /** Whether it is the attempt of a blocked client, which waits for its outcome beyond the deadline. */
+    boolean isBlocking;
+
     /** Whether the client has stopped waiting, so that a rejected write should not be retried. */
     volatile boolean isAbandoned;
 
@@ -155,6 +158,10 @@ final class Step {
             run.earlyOutcomes.add(outcomeHeapBytes());
             run.earlyOutcomes.onRelease(() -> outcome = DROPPED);
         }
+    }
+
+    boolean isPending() {
+        return outcome == null && error == null;
     }
 
     boolean isRead() {

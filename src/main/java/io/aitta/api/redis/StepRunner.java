@@ -48,6 +48,8 @@ final class StepRunner {
     private static final ByteString INQUIRY = ByteString.copyFromUtf8("?");
 
     private static final Backoff BACKOFF_MILLIS = new Backoff(10, 200);
+    /** The time for each further try to learn the outcome for a blocked client. */
+    private static final long EXTENSION_NANOS = Duration.ofSeconds(2).toNanos();
 
     private final PartitionAccess partitions;
     private final Routing routing;
@@ -70,16 +72,27 @@ final class StepRunner {
      * @return completes when all steps are done; never fails
      */
     CompletableFuture<Void> run(List<Step> steps, ReadLevel level, long deadlineNanos) {
-        var group = steps.get(0).isRead() ? new Reads(steps, level, deadlineNanos) : new Writes(steps, deadlineNanos);
+        return run(steps, level, deadlineNanos, false);
+    }
+
+    /** As {@link #run}, but leaves the last reads {@link Step#isPending pending} if the first are slow or large. */
+    CompletableFuture<Void> runFirst(List<Step> steps, ReadLevel level, long deadlineNanos) {
+        return run(steps, level, deadlineNanos, true);
+    }
+
+    private CompletableFuture<Void> run(List<Step> steps, ReadLevel level, long deadlineNanos, boolean acceptsPart) {
+        var group = steps.get(0).isRead()
+                ? new Reads(steps, level, deadlineNanos, acceptsPart)
+                : new Writes(steps, deadlineNanos);
         group.send();
         return group.done.thenCompose(done -> {
             var misrouted = new ArrayList<Step>(0);
             for (Step step : steps) {
-                if (step.isRejectedWith(ErrorReason.WRONG_PARTITION)) {
+                if (!step.isPending() && step.isRejectedWith(ErrorReason.WRONG_PARTITION)) {
                     misrouted.add(step);
                 }
             }
-            return misrouted.isEmpty() ? group.done : redirect(misrouted, level, deadlineNanos);
+            return misrouted.isEmpty() ? group.done : redirect(misrouted, level, group.deadlineNanos);
         });
     }
 
@@ -118,7 +131,7 @@ final class StepRunner {
     private abstract class Group {
         final CompletableFuture<Void> done = new CompletableFuture<>();
         final PartitionId partition;
-        final long deadlineNanos;
+        long deadlineNanos;
         private int retries;
 
         Group(PartitionId partition, long deadlineNanos) {
@@ -148,23 +161,27 @@ final class StepRunner {
     private final class Reads extends Group {
         private final List<Step> steps;
         private final ReadLevel level;
+        private final boolean acceptsPart;
 
-        Reads(List<Step> steps, ReadLevel level, long deadlineNanos) {
+        Reads(List<Step> steps, ReadLevel level, long deadlineNanos, boolean acceptsPart) {
             super(steps.get(0).partition, deadlineNanos);
             this.steps = steps;
             this.level = level;
+            this.acceptsPart = acceptsPart;
         }
 
         @Override
         void send() {
-            partitions
-                    .get(partition, steps.stream().map(step -> step.read).toList(), level, deadlineNanos)
-                    .whenComplete(this::take);
+            var gets = steps.stream().map(step -> step.read).toList();
+            var response = acceptsPart
+                    ? partitions.getFirst(partition, gets, level, deadlineNanos)
+                    : partitions.get(partition, gets, level, deadlineNanos);
+            response.whenComplete(this::take);
         }
 
         private void take(GetReply response, Throwable failure) {
             if (response instanceof GetReply.Found found) {
-                for (int i = 0; i < steps.size(); i++) {
+                for (int i = 0; i < found.outcomes().size(); i++) {
                     steps.get(i).outcome = Outcome.newBuilder()
                             .setRedis(found.outcomes().get(i).getRedis())
                             .build();
@@ -221,6 +238,7 @@ final class StepRunner {
                     for (int i = 0; i < responses.length; i++) {
                         fill(steps.get(i), responses[i]);
                     }
+                    extendDeadlineIfAwaited();
                     if (isInquiring) {
                         takeInquiries();
                     } else {
@@ -228,6 +246,22 @@ final class StepRunner {
                     }
                 }
             });
+        }
+
+        /** A blocked client's attempt may have popped an element, which only a retry with the same stamp can recover. */
+        private void extendDeadlineIfAwaited() {
+            for (Step step : steps) {
+                if (step.isBlocking && step.isPerhapsDone && !step.isAbandoned && tableExists(step)) {
+                    long now = System.nanoTime();
+                    deadlineNanos = now + Math.max(deadlineNanos - now, EXTENSION_NANOS);
+                }
+            }
+        }
+
+        private boolean tableExists(Step step) {
+            var routes = routing.now();
+            return routes.hasTable(partition.table())
+                    && routes.table(partition.table()).id(0).equals(step.table.id(0));
         }
 
         private List<byte[]> encoded() {

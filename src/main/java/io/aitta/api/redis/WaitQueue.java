@@ -232,7 +232,9 @@ final class WaitQueue {
         try {
             services.permissions().admit(waiter.request);
             waiter.attempt = BlockingCommands.attempt(waiter.request.in(routing.table(id.table())));
-            waiter.attempt.steps().get(0).run = waiter.run;
+            var step = waiter.attempt.steps().get(0);
+            step.run = waiter.run;
+            step.isBlocking = true;
             waiter.takenSignals =
                     waiter.queues.stream().filter(queue -> queue.isSignaled).toList();
             waiter.takenSignals.forEach(queue -> queue.isSignaled = false);

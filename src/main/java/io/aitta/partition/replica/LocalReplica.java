@@ -2,6 +2,7 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.common.SizeLimits;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.Queries;
 import io.aitta.kv.SlotRanges;
@@ -304,10 +305,10 @@ public final class LocalReplica {
     }
 
     /**
-     * Like {@link #read(List, ReadLevel)}, but leaves out the last reads if the first are slow. Otherwise a pipeline
-     * of commands such as ZCOUNT would keep the replica's thread until the disk counts as hung.
+     * Like {@link #read(List, ReadLevel)}, but leaves out the last reads if the first are slow or large. Otherwise a
+     * pipeline of ZCOUNT would keep the thread until the disk counts as hung, and one of XRANGE would fill the heap.
      */
-    Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
+    public Optional<Reading> readFirst(List<GetOperation> gets, ReadLevel level) {
         return gets.stream().allMatch(Queries::needsOnlyValue)
                 ? read(gets, level)
                 : read(level, leased -> readForOneTurn(gets, leased), unused -> {});
@@ -316,10 +317,14 @@ public final class LocalReplica {
     private Reading readForOneTurn(List<GetOperation> gets, boolean leased) {
         long begun = nowNanos();
         var outcomes = new ArrayList<GetOutcome>();
+        long bytes = 0;
         do {
-            outcomes.addAll(
-                    readApplied(List.of(gets.get(outcomes.size())), leased).outcomes());
-        } while (outcomes.size() < gets.size() && nowNanos() - begun < TURN_NANOS);
+            var outcome = readApplied(List.of(gets.get(outcomes.size())), leased)
+                    .outcomes()
+                    .get(0);
+            outcomes.add(outcome);
+            bytes += outcome.getSerializedSize();
+        } while (outcomes.size() < gets.size() && bytes < SizeLimits.FIELDS_READ && nowNanos() - begun < TURN_NANOS);
         return new Reading(outcomes, newestIndex(), leased);
     }
 

@@ -167,7 +167,13 @@ public interface PartitionAccess {
      */
     CompletionStage<GetReply> get(PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos);
 
-    /** As above, for plain values only. */
+    /** As {@link #get}, but may serve only the first gets, at least one, if they are slow or their results are large. */
+    default CompletionStage<GetReply> getFirst(
+            PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+        return get(partition, gets, level, deadlineNanos);
+    }
+
+    /** As {@link #get}, for plain values only. */
     default CompletionStage<GetReply> read(
             PartitionId partition, List<byte[]> keys, ReadLevel level, long deadlineNanos) {
         var gets = new ArrayList<GetOperation>(keys.size());

@@ -199,10 +199,21 @@ public final class PartitionRouter implements PartitionAccess {
     @Override
     public CompletionStage<GetReply> get(
             PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+        return get(partition, gets, level, deadlineNanos, false);
+    }
+
+    @Override
+    public CompletionStage<GetReply> getFirst(
+            PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos) {
+        return get(partition, gets, level, deadlineNanos, true);
+    }
+
+    private CompletionStage<GetReply> get(
+            PartitionId partition, List<GetOperation> gets, ReadLevel level, long deadlineNanos, boolean acceptsPart) {
         var local = replicas.get(partition);
         if (local != null && stall().filter(Stall::blocksThreads).isEmpty()) {
             try {
-                var reading = local.read(gets, level);
+                var reading = acceptsPart ? local.readFirst(gets, level) : local.read(gets, level);
                 if (reading.isPresent()) {
                     return CompletableFuture.completedFuture(new GetReply.Found(
                             reading.get().outcomes(), reading.get().index()));
@@ -216,6 +227,7 @@ public final class PartitionRouter implements PartitionAccess {
             }
         }
         var read = new PendingRequest.KeyRead(partition, nowNanos(), deadlineNanos, gets, level);
+        read.acceptsPart = acceptsPart;
         outgoingReads.add(read);
         return read.response;
     }

@@ -130,6 +130,9 @@ abstract class PendingRequest {
         private final List<GetOutcome> outcomes = new ArrayList<>();
         private long index;
 
+        /** Whether the first part completes the read. */
+        boolean acceptsPart;
+
         KeyRead(PartitionId partition, long begunNanos, long deadlineNanos, List<GetOperation> gets, ReadLevel level) {
             super(partition, begunNanos, deadlineNanos, level);
             this.gets = gets;
@@ -193,7 +196,7 @@ abstract class PendingRequest {
         boolean take(Replica.ReadValues part) {
             outcomes.addAll(part.outcomes());
             index = Math.max(index, part.index());
-            if (outcomes.size() >= gets.size()) {
+            if (acceptsPart || outcomes.size() >= gets.size()) {
                 response.complete(new GetReply.Found(outcomes, index));
             }
             return response.isDone();

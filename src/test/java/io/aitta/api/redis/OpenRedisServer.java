@@ -50,7 +50,7 @@ final class OpenRedisServer implements AutoCloseable {
                         new RedisServer.NodeServices(
                                 new NodeId("n1"),
                                 partitions,
-                                new FakeChanges(),
+                                new FakeChanges(topology),
                                 broadcaster,
                                 new Cursors(new NodeId("n1"), List::of, null),
                                 null,

@@ -68,7 +68,7 @@ public final class Evaluator {
     private boolean mayHoldCollections;
 
     private Optional<String> growthRejection = Optional.empty();
-    private boolean wasSlow;
+    private long slowNanos;
 
     private record Pending(RowBatch rows, long bytes) {}
 
@@ -128,9 +128,9 @@ public final class Evaluator {
         growthRejection = reason;
     }
 
-    /** Whether the last entry ended with an operation that used most of its time limit. */
-    public boolean wasSlow() {
-        return wasSlow;
+    /** How long scripts and slow commands took in the last entry. */
+    public long slowNanos() {
+        return slowNanos;
     }
 
     /** Reports that the store has applied the oldest pending entry. */
@@ -255,7 +255,7 @@ public final class Evaluator {
         }
 
         Result finish() {
-            wasSlow = rows.wasSlow();
+            slowNanos = rows.slowNanos();
             revision = keys.revision();
             mayHoldCollections = keys.mayHoldCollections();
             pending.addLast(new Pending(rows.batch(), rows.rowBytes() + outcomeBytes));

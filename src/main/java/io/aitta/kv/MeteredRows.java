@@ -128,7 +128,7 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         checkedNanos = now;
         if (nanosLeft() < 0) {
             throw new LimitExceeded(
-                    ErrorReason.REQUEST_TOO_LARGE,
+                    ErrorReason.REQUEST_TOO_SLOW,
                     "the request would take more than " + OPERATION_NANOS / 1_000_000 + " ms; split it");
         }
     }
@@ -141,9 +141,9 @@ final class MeteredRows implements RowReader, RowLayout.Writer {
         scriptNanos += nanos;
     }
 
-    /** Whether the last operation has used most of its time. */
-    boolean wasSlow() {
-        return scriptNanosLeft() < OPERATION_SCRIPT_NANOS / 2;
+    /** The time of the entry's scripts, or of all its operations if they have exhausted it. */
+    long slowNanos() {
+        return Math.max(scriptNanos, busyNanos >= ENTRY_NANOS ? busyNanos : 0);
     }
 
     void rejectGrowth(Optional<String> reason) {

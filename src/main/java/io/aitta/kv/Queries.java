@@ -62,7 +62,7 @@ public final class Queries {
         } catch (Rejected rejected) {
             return Replies.error(rejected.reason(), rejected.getMessage());
         } catch (MeteredRows.LimitExceeded exceeded) {
-            return Replies.error(ErrorReason.REQUEST_TOO_LARGE, exceeded.getMessage());
+            return Replies.error(exceeded.reason, exceeded.getMessage());
         } catch (RowReader.Failure | WrongPartition failure) {
             throw failure;
         } catch (RuntimeException bug) {

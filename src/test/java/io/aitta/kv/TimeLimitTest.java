@@ -3,6 +3,7 @@ package io.aitta.kv;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.proto.record.v1.RedisCommand;
+import io.aitta.proto.v1.ErrorReason;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -47,5 +48,16 @@ class TimeLimitTest {
     void pausesOfTheProcessDoNotAbortASmallOperation() {
         redis.state.tickNanos = 1000 * TICK_NANOS;
         assertThat(redis.call("incr k")).isEqualTo(1L);
+    }
+
+    /** The Redis port would repeat a request that is too large key by key, which is not atomic. */
+    @Test
+    void aSlowRequestDoesNotCountAsTooLarge() {
+        redis.state.tickNanos = TICK_NANOS;
+        String keys = IntStream.range(0, 200).mapToObj(i -> " " + i).collect(Collectors.joining());
+        var outcome = redis.state
+                .apply(1, Commands.write((Object[]) ("del" + keys).split(" ")))
+                .get(0);
+        assertThat(outcome.getRejected().getReason()).isEqualTo(ErrorReason.REQUEST_TOO_SLOW);
     }
 }

@@ -153,7 +153,8 @@ public final class Failures {
     private static Kind kindOf(ErrorReason reason) {
         return switch (reason) {
             case EMPTY_KEY, BAD_TIME_TO_LIVE, BAD_CONDITION -> Kind.BAD_INPUT;
-            case KEY_TOO_LARGE, VALUE_TOO_LARGE, REQUEST_TOO_LARGE, RESPONSE_TOO_LARGE -> Kind.BAD_INPUT;
+            case KEY_TOO_LARGE, VALUE_TOO_LARGE, REQUEST_TOO_LARGE, REQUEST_TOO_SLOW, RESPONSE_TOO_LARGE ->
+                Kind.BAD_INPUT;
             case TABLE_NOT_FOUND -> Kind.NOT_FOUND;
             default -> Kind.PRECONDITION;
         };

@@ -28,6 +28,9 @@ class Proposer {
     /** While uncommitted entries take this much memory, the next batch waits for their commit. */
     private static final long MAX_PENDING_BYTES = 8 << 20;
 
+    /** How long the scripts and slow commands of one write may keep the writes behind it waiting. */
+    private static final long TURN_NANOS = 500_000_000;
+
     /**
      * A log entry and the writes in it.
      *
@@ -43,6 +46,9 @@ class Proposer {
     private Evaluator evaluator;
 
     private Term term;
+
+    /** How much of its turn the write that continues in the next entry has used. */
+    private long turnNanos;
 
     Proposer(LocalReplica local, long batchBytes) {
         this.local = local;
@@ -79,19 +85,22 @@ class Proposer {
         var evaluated = new ArrayList<Replica.Write>(writes.size());
         var rest = new ArrayList<Replica.Write>(0);
         int left = result.outcomes().size();
+        long usedNanos = evaluator.slowNanos() + (left < writes.get(0).count() ? turnNanos : 0);
+        turnNanos = 0;
         for (var write : writes) {
             int fitting = Math.min(left, write.count());
             left -= fitting;
             if (fitting > 0) {
                 evaluated.add(write.part(0, fitting));
             }
-            if (fitting > 0 && fitting < write.count() && evaluator.wasSlow()) {
+            if (fitting > 0 && fitting < write.count() && usedNanos >= TURN_NANOS) {
                 // The sender retries these at the back of the queue, so a pipeline of slow scripts cannot starve
                 // others.
                 write.part(fitting, write.count())
                         .reject(ErrorReason.OVERLOADED, "a slow request has delayed the partition");
             } else if (fitting < write.count()) {
                 rest.add(write.part(fitting, write.count()));
+                turnNanos += fitting > 0 ? usedNanos : 0;
             }
         }
         return new Proposal(result.entry(), evaluated, result.outcomes(), rest);

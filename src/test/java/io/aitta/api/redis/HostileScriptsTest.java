@@ -88,11 +88,11 @@ class HostileScriptsTest extends RedisNodeFixture {
         assertThat(client.call("GET", "k")).isNull();
     }
 
-    @Test
-    void aPipelineOfEndlessScriptsDoesNotStarveOtherClients() {
-        int scripts = 4;
+    @ParameterizedTest
+    @CsvSource({"4, while true do end", "32, 'for i = 1, 1e7 do end error()'"})
+    void aPipelineOfSlowScriptsDoesNotStarveOtherClients(int scripts, String source) {
         var other = connect();
-        var sha = client.call("SCRIPT", "LOAD", "while true do end");
+        var sha = client.call("SCRIPT", "LOAD", source);
         client.write("PING\r\n" + ("EVALSHA " + sha + " 0\r\n").repeat(scripts) + "SET k last\r\n");
         client.reply();
         assertThat(other.call("SETNX", "k", "overtakes")).isEqualTo(1L);

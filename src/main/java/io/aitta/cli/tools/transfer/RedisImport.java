@@ -28,6 +28,7 @@ public final class RedisImport {
             ErrorReason.KEY_TOO_LARGE,
             ErrorReason.VALUE_TOO_LARGE,
             ErrorReason.REQUEST_TOO_LARGE,
+            ErrorReason.REQUEST_TOO_SLOW,
             ErrorReason.MALFORMED_REQUEST,
             ErrorReason.WRONG_TYPE);
 

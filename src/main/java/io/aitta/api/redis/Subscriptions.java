@@ -10,6 +10,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -76,14 +77,27 @@ final class Subscriptions {
         if (!message.getSharded()) {
             byte[] channel = message.getChannel().toByteArray();
             for (var ofPattern : byName.get(Kind.PATTERN).values()) {
-                var any = Iterables.getFirst(ofPattern, null);
-                if (any != null && any.pattern.matches(channel)) {
+                if (matches(table, ofPattern, channel)) {
                     receivers.addAll(readers(table, ofPattern));
                 }
             }
         }
         receivers.forEach(subscription -> subscription.deliver(message));
         return receivers.size();
+    }
+
+    /** All messages and wake-ups wait for this, so the subscribers of a slow pattern are disconnected. */
+    private static boolean matches(String table, Set<Subscription> ofPattern, byte[] channel) {
+        var any = Iterables.getFirst(ofPattern, null);
+        try {
+            return any != null
+                    && any.pattern.matches(channel, () -> {
+                        throw new CancellationException();
+                    });
+        } catch (CancellationException tooSlow) {
+            readers(table, ofPattern).forEach(subscription -> subscription.client.outbox.disconnect());
+            return false;
+        }
     }
 
     /** The subscriptions that would get a message, apart from patterns. */

@@ -15,6 +15,8 @@ public final class Glob {
      */
     public static final int MAX_BYTES = 4096;
 
+    private static final int STEPS_PER_CHECK = 4 * MAX_BYTES;
+
     public static final Glob ALL = new Glob(new byte[] {'*'});
 
     private final byte[] pattern;
@@ -100,13 +102,16 @@ public final class Glob {
         return matches(text, () -> {});
     }
 
-    /** @param checkTime called now and then for a long text; may throw */
-    boolean matches(byte[] text, Runnable checkTime) {
+    /** @param checkTime called after every {@value #STEPS_PER_CHECK} comparisons; may throw */
+    public boolean matches(byte[] text, Runnable checkTime) {
         int p = 0;
         int t = 0;
         int afterStar = -1;
         int starMatchedTo = 0;
-        while (t < text.length) {
+        for (int steps = 1; t < text.length; steps++) {
+            if (steps % STEPS_PER_CHECK == 0) {
+                checkTime.run();
+            }
             if (p < elements.size() && elements.get(p) == null) {
                 afterStar = ++p;
                 starMatchedTo = t;
@@ -117,9 +122,6 @@ public final class Glob {
                 // Let the last star match one more byte. Everything before the star stays matched.
                 p = afterStar;
                 t = ++starMatchedTo;
-                if (t % MAX_BYTES == 0) {
-                    checkTime.run();
-                }
             } else {
                 return false;
             }

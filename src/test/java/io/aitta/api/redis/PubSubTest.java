@@ -65,4 +65,13 @@ class PubSubTest extends RedisNodeFixture {
         send(client, "DEL k", "SET k v PX 20");
         expect(subscriber, "[message, " + channel + ", set]", "[message, " + channel + ", expired]");
     }
+
+    @Test
+    void aSubscriberWithASlowPatternIsDisconnected() {
+        var hostile = connect();
+        hostile.call("PSUBSCRIBE", "*" + "z".repeat(2000));
+        connect().call("PSUBSCRIBE", "*zz");
+        assertThat(client.call("PUBLISH", "z".repeat(4096), "x")).isEqualTo(1L);
+        assertThat(hostile.isClosed()).isTrue();
+    }
 }

@@ -30,6 +30,9 @@ public final class SizeLimits {
     /** The maximum size of an encoded operation. */
     public static final int OPERATION = 800_000;
 
+    /** The maximum size of a collection's element. With the longest key, it fits into the operation that restores it. */
+    public static final int ELEMENT = 760_000;
+
     /** The maximum size of an operation's changes in the log. A key that is written twice counts twice. */
     public static final int OPERATION_CHANGES = 1_000_000;
 

@@ -8,9 +8,12 @@ import static io.aitta.proto.v1.ValueType.VALUE_TYPE_SORTED_SET;
 import static io.aitta.proto.v1.ValueType.VALUE_TYPE_STREAM;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.CodedOutputStream;
+import io.aitta.common.SizeLimits;
 import io.aitta.kv.stream.StreamElements;
 import io.aitta.kv.stream.StreamValue;
 import io.aitta.proto.record.v1.Change;
+import io.aitta.proto.record.v1.RedisCommand;
 import io.aitta.proto.v1.HashField;
 import io.aitta.proto.v1.ValueType;
 import java.util.ArrayList;
@@ -151,6 +154,7 @@ public final class ElementCodec {
                 type == VALUE_TYPE_STREAM
                         || elements.stream().allMatch(element -> element.items().size() == width),
                 "an element has the wrong number of items");
+        elements.forEach(element -> requireRestorable(element.items()));
         switch (type) {
             case VALUE_TYPE_HASH -> {
                 elements.forEach(field -> rows.put(field.get(0), field.get(1)));
@@ -180,6 +184,17 @@ public final class ElementCodec {
                 stream.save(event);
             }
             default -> throw new IllegalArgumentException("not a collection type: " + type);
+        }
+    }
+
+    /** A compressed payload, or a request of maximum size, could write an element that RESTOREPART cannot carry. */
+    static void requireRestorable(List<ByteString> items) {
+        long bytes = 0;
+        for (var item : items) {
+            bytes += CodedOutputStream.computeBytesSize(RedisCommand.ARGUMENTS_FIELD_NUMBER, item);
+        }
+        if (bytes > SizeLimits.ELEMENT) {
+            throw new MeteredRows.LimitExceeded("write an element of", SizeLimits.ELEMENT);
         }
     }
 

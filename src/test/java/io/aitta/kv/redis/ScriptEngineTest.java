@@ -100,6 +100,20 @@ class ScriptEngineTest {
         assertThat(eval("return redis.call('xlen', 'k')")).isEqualTo("3");
     }
 
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "'hset', 'k', s, s",
+                "'xadd', 'k', 1, s, s",
+                "'restorepart', 'k', 0, 'stream', 0, 'NX', 4, 'entry', '1-0', s, s"
+            })
+    void noElementIsTooLargeToBeRestoredFromABackup(String command) throws IOException {
+        table.setMaxNameBytes(1 << 19);
+        assertThat(eval("local s = ('x'):rep(390000) return redis.call(" + command + ")"))
+                .containsAnyOf("write an element of", "stream entry exceeds");
+        assertThat(eval("return redis.call('exists', 'k')")).isEqualTo("0");
+    }
+
     private Evaluator.Result evaluate(String source) {
         var script = Scripts.of(ByteString.copyFromUtf8(source)).toBuilder().setCallerMayWrite(callerMayWrite);
         var command = RedisCommand.newBuilder().setScript(script);

@@ -160,6 +160,11 @@ public final class ScriptRegistry {
         return read("hexists", shas.stream().map(ScriptRegistry::shaIn).toList());
     }
 
+    /** The number of scripts in this node's cache. */
+    public long cachedCount() {
+        return cache.size();
+    }
+
     public CompletableFuture<Void> flush() {
         return write(command("del", LOADED, EVALUATED)).thenRun(cache::invalidateAll);
     }

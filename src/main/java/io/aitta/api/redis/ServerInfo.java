@@ -100,13 +100,15 @@ final class ServerInfo {
         return server;
     }
 
-    private static Map<String, ?> memory() {
+    private Map<String, ?> memory() {
         long used = Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
         return Map.of(
                 "used_memory",
                 used,
                 "used_memory_human",
                 (used >> 20) + "M",
+                "number_of_cached_scripts",
+                request.services.scripts().cachedCount(),
                 "maxmemory",
                 0,
                 "maxmemory_policy",

@@ -2,10 +2,15 @@ package io.aitta.api.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.aitta.node.AittaNode;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class ScriptCommandsTest extends RedisNodeFixture {
     @Test
@@ -51,5 +56,25 @@ class ScriptCommandsTest extends RedisNodeFixture {
                 .doesNotHaveDuplicates();
         client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", ">");
         assertThat(client.call("XPENDING", "k", "g")).asString().startsWith("[3, ");
+    }
+
+    @Test
+    void infoCountsTheCachedScripts() {
+        client.call("SCRIPT", "LOAD", "return 1");
+        assertThat(client.call("INFO", "memory")).asString().containsPattern("number_of_cached_scripts:[1-9]");
+    }
+
+    @Test
+    @Tag("slow")
+    void aLoadedScriptSurvivesARestart(@TempDir Path dir) throws Exception {
+        String sha = (String) callNewNode(dir, "SCRIPT", "LOAD", "return 7");
+        assertThat(callNewNode(dir, "EVALSHA", sha, "0")).isEqualTo(7L);
+    }
+
+    private static Object callNewNode(Path dir, String... command) throws Exception {
+        try (var node = AittaNode.builder().dataDir(dir).start().awaitReady(Duration.ofMinutes(1));
+                var redis = new RespClient(node.redisAddress())) {
+            return redis.call(command);
+        }
     }
 }

@@ -35,16 +35,16 @@ record Command(String name, int arity, Right right, Keys keys, boolean alone, Ha
     }
 
     /** Returns whether the command runs immediately within a transaction instead of being queued. */
-    boolean endsTransaction() {
+    boolean controlsTransaction() {
         return switch (name) {
-            case "exec", "discard", "quit", "reset" -> true;
+            case "multi", "watch", "exec", "discard", "quit", "reset" -> true;
             default -> false;
         };
     }
 
     /** Returns whether the command is allowed only outside a transaction. Inside one, it fails the transaction. */
     boolean isForbiddenInTransaction() {
-        return name.equals("multi") || name.equals("watch") || name.equals("monitor");
+        return name.equals("monitor");
     }
 
     boolean publishes() {

@@ -143,7 +143,7 @@ final class CommandDispatcher {
             if (client.isInTransaction() && command.isForbiddenInTransaction()) {
                 throw new RedisException("ERR Command not allowed inside a transaction");
             }
-            if (client.isInTransaction() && !command.endsTransaction()) {
+            if (client.isInTransaction() && !command.controlsTransaction()) {
                 client.queue(request);
                 return isSelect(request) ? Databases.afterCreating(request, () -> Reply.QUEUED) : Reply.QUEUED;
             }

@@ -28,6 +28,9 @@ final class TransactionCommands {
     private TransactionCommands() {}
 
     static Plan begin(Request request) {
+        if (request.client.isInTransaction()) {
+            throw new RedisException("ERR MULTI calls can not be nested");
+        }
         request.client.beginTransaction();
         return Reply.OK;
     }
@@ -47,6 +50,9 @@ final class TransactionCommands {
 
     /** Remembers the current versions of the keys. Later commands of the client wait until these are known. */
     static Plan watch(Request request) {
+        if (request.client.isInTransaction()) {
+            throw new RedisException("ERR WATCH inside MULTI is not allowed");
+        }
         var reads = new CommandPlanner(request, DataCommands.named("watch"), request.from(1)).byKey();
         return new Plan.Async(() -> request.services
                 .runner()

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.FakeTopology;
 import io.aitta.common.NewTables;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.Commands;
 import io.aitta.node.security.PortSecurity;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
@@ -143,6 +144,36 @@ class RedisServerTest {
         assertThat(client.call("INCR", "counter")).isEqualTo(1L);
         assertThat(tries).hasValue(4);
         assertThat(client.call("GET", "counter")).isEqualTo("1");
+    }
+
+    @Test
+    @Tag("slow")
+    void aBlockedClientGetsItsElementAfterAnOutageLongerThanTheDeadline() {
+        long outageEnd = System.nanoTime() + Duration.ofSeconds(3).toNanos();
+        var tries = new AtomicInteger();
+        open.partitions.onWrite = (partition, operation) -> {
+            // The first attempt finds nothing, and the second one pops.
+            if (tries.incrementAndGet() == 2) {
+                var push = Commands.request(Commands.command("rpush", "jobs", "first", "second"));
+                open.partitions.apply(
+                        partition, Operation.newBuilder().setRedis(push).build());
+                open.partitions.apply(partition, operation);
+            }
+            return tries.get() > 1 && System.nanoTime() - outageEnd < 0
+                    ? CompletableFuture.completedFuture(new WriteReply.Unknown("its node was lost"))
+                    : null;
+        };
+        assertThat(client.call("BLPOP", "jobs", "0")).isEqualTo(List.of("jobs", "first"));
+        assertThat(client.call("LLEN", "jobs")).isEqualTo(1L);
+    }
+
+    @Test
+    void multiOrWatchInsideATransactionDoesNotAbortIt() {
+        client.call("MULTI");
+        assertThat(client.call("MULTI")).isEqualTo("-ERR MULTI calls can not be nested");
+        assertThat(client.call("WATCH", "nested")).isEqualTo("-ERR WATCH inside MULTI is not allowed");
+        client.call("INCR", "nested");
+        assertThat(client.call("EXEC")).isEqualTo(List.of(1L));
     }
 
     @Test

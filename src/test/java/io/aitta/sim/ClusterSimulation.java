@@ -199,16 +199,19 @@ final class ClusterSimulation {
         if (!plan.moves().isEmpty()) {
             return "planned: " + plan.moves();
         }
-        if (topology.tables().stream().anyMatch(TableInfo::balanceDue)) {
-            return "a balance is due: " + plan;
-        }
         if (topology.tables().stream().anyMatch(TableInfo::awaitsSplits)
                 || !topology.splitting().isEmpty()) {
             return "splits are due: " + topology.tables() + topology.splitting();
         }
         String unfinished = checks.unfinished();
+        if (!unfinished.isEmpty()) {
+            return unfinished;
+        }
+        if (topology.tables().stream().anyMatch(TableInfo::balanceDue)) {
+            return "a balance is due: " + plan;
+        }
         boolean isCalm = orchestrator != null && orchestrator.isCalm();
-        return unfinished.isEmpty() && !isCalm ? "the orchestrator is busy: " + orchestrator : unfinished;
+        return isCalm ? "" : "the orchestrator is busy: " + orchestrator;
     }
 
     // ---- time and the network -----------------------------------------------------------------------------------

@@ -54,6 +54,7 @@ final class ClusterTrouble {
             case 7, 8 -> world.nextOrchestrator(world.random.nextBoolean());
             case 9, 10, 11, 12, 13, 14, 15 -> submit();
             case 16, 17 -> split();
+            case 18 -> cancelMovesUnnoticed();
             default -> {}
         }
     }
@@ -81,6 +82,12 @@ final class ClusterTrouble {
         world.scheduler.after(world.random.nextLong(4_000 * Plan.MS), () -> world.cutOff(Set.of()));
     }
 
+    /** Nodes learn late that the moves are cancelled, and still accept delayed commands for them. */
+    private void cancelMovesUnnoticed() {
+        world.nodes().forEach(node -> node.stallGossip(world.random.nextLong(3_000 * Plan.MS)));
+        world.topology().moves().inProgress().forEach(move -> world.submit(new TopologyCommand.AbortMove(move.id())));
+    }
+
     /** Stops a node for good, but only if every group keeps a majority without it and the nodes that died before. */
     private void kill(SimNode victim) {
         var gone = new HashSet<NodeId>();
@@ -102,7 +109,13 @@ final class ClusterTrouble {
         return all;
     }
 
+    /** A learner that has just died may still be promoted, because its primary does not know that yet. */
     private static boolean keepsMajority(Membership members, Set<NodeId> gone) {
+        return hasMajority(members, gone)
+                && members.learners().stream().allMatch(learner -> hasMajority(members.promoted(learner), gone));
+    }
+
+    private static boolean hasMajority(Membership members, Set<NodeId> gone) {
         return members.voters().stream().filter(voter -> !gone.contains(voter)).count() >= members.majority()
                 || members.voters().isEmpty();
     }

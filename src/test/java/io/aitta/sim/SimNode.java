@@ -43,6 +43,7 @@ final class SimNode {
     private Topology topology = Topology.EMPTY;
     private Life life = Life.RUNNING;
     private long changedAt;
+    private long gossipStalledUntil;
     private int crashes;
 
     SimNode(ClusterSimulation world, NodeId id) {
@@ -151,8 +152,13 @@ final class SimNode {
 
     // ---- the topology -------------------------------------------------------------------------------------------
 
+    /** Keeps the node on its topology for a while, although commands and Raft messages still reach it. */
+    void stallGossip(long nanos) {
+        gossipStalledUntil = world.now() + nanos;
+    }
+
     void hear(Topology news) {
-        if (!isRunning() || !news.epoch().isNewerThan(topology.epoch())) {
+        if (!isRunning() || world.now() < gossipStalledUntil || !news.epoch().isNewerThan(topology.epoch())) {
             return;
         }
         topology = news;

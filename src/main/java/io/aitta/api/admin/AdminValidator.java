@@ -54,11 +54,8 @@ final class AdminValidator {
                 .findFirst();
     }
 
-    /**
-     * @throws ApiException if the partition number is invalid, or if this node knows the table and it has fewer
-     *     partitions
-     */
-    static void partition(Topology topology, String table, int partition) {
+    /** @throws ApiException if no topology can have this partition. A split may have just added one */
+    static void partitionNumber(String table, int partition) {
         tableName(table);
         if (partition < 0 || partition >= TopologyState.MAX_PARTITIONS) {
             throw noSuchPartition(
@@ -67,7 +64,14 @@ final class AdminValidator {
                             + " numbered from 0, and a table has "
                             + TopologyState.MAX_PARTITIONS + " at most");
         }
-        // This also rejects the child of a split until this node has learned of it.
+    }
+
+    /**
+     * @throws ApiException if the partition number is invalid, or if this node knows the table and it has fewer
+     *     partitions
+     */
+    static void partition(Topology topology, String table, int partition) {
+        partitionNumber(table, partition);
         tableIfKnown(topology, table)
                 .filter(known -> partition >= known.getPartitions())
                 .ifPresent(known -> {

@@ -299,13 +299,7 @@ final class CheckRules {
     private void partition(Partition partition) {
         long primaries = with(partition, Role.ROLE_PRIMARY);
         switch (partition.getState()) {
-            case PARTITION_STATE_NO_PRIMARY ->
-                about(
-                        CHECK_VERDICT_CRITICAL,
-                        partition,
-                        isMeta(partition)
-                                ? "has no primary: the topology cannot be changed"
-                                : "has no primary: it takes no writes and no strong reads");
+            case PARTITION_STATE_NO_PRIMARY -> noPrimary(partition);
             case PARTITION_STATE_UNSPECIFIED ->
                 about(
                         CHECK_VERDICT_DEGRADED,
@@ -326,6 +320,17 @@ final class CheckRules {
                     "has " + voters + " of " + partition.getReplicasWanted() + " voters");
         }
         partition.getReplicasList().forEach(replica -> replica(partition, replica));
+    }
+
+    private void noPrimary(Partition partition) {
+        if (partition.hasParent() && partition.getTerm() == 0) {
+            // The store's flush can outlast the recheck. If the nodes are down, the parent is critical.
+            about(CHECK_VERDICT_DEGRADED, partition, "has not started yet: its requests wait for the split");
+        } else if (isMeta(partition)) {
+            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: the topology cannot be changed");
+        } else {
+            about(CHECK_VERDICT_CRITICAL, partition, "has no primary: it takes no writes and no strong reads");
+        }
     }
 
     /** These findings leave the verdict alone, because no data is at risk. */

@@ -210,7 +210,7 @@ record ReplicaService(
     }
 
     CompletionStage<MigrateResponse> migrate(MigrateRequest request, Call call) {
-        checkPartition(request.getTable(), request.getPartition());
+        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
         NodeId from = node("from", request.getFrom());
         NodeId to = node("to", request.getTo());
         if (from.equals(to)) {
@@ -225,7 +225,7 @@ record ReplicaService(
     }
 
     CompletionStage<MigrateResponse> addReplica(AddReplicaRequest request, Call call) {
-        checkPartition(request.getTable(), request.getPartition());
+        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
         var to = Optional.of(node("node", request.getNode()));
         var expected = expectedEpoch(request.hasExpectedEpoch(), request.getExpectedEpoch());
         return move(
@@ -233,7 +233,7 @@ record ReplicaService(
     }
 
     CompletionStage<MigrateResponse> removeReplica(RemoveReplicaRequest request, Call call) {
-        checkPartition(request.getTable(), request.getPartition());
+        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
         var from = Optional.of(node("node", request.getNode()));
         var expected = expectedEpoch(request.hasExpectedEpoch(), request.getExpectedEpoch());
         return move(request.getTable(), request.getPartition(), from, Optional.empty(), false, expected, call);
@@ -280,10 +280,6 @@ record ReplicaService(
         }
     }
 
-    private void checkPartition(String table, int partition) {
-        AdminValidator.partition(messages.current(), table, partition);
-    }
-
     private NodeId node(String field, String node) {
         return AdminValidator.nodeId(messages.current(), field, node);
     }
@@ -294,7 +290,7 @@ record ReplicaService(
     }
 
     CompletionStage<TransferPrimaryResponse> transferPrimary(TransferPrimaryRequest request, Call call) {
-        checkPartition(request.getTable(), request.getPartition());
+        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
         NodeId node = node("node", request.getNode());
         return commands.send(new AdminCommand.PreferPrimary(request.getTable(), request.getPartition(), node), call)
                 .thenCompose(done -> becomesPrimary(request, node, call.deadlineNanos())
@@ -330,7 +326,7 @@ record ReplicaService(
     }
 
     CompletionStage<ChangeResponse> recoverPartition(RecoverPartitionRequest request, Call call) {
-        checkPartition(request.getTable(), request.getPartition());
+        AdminValidator.partitionNumber(request.getTable(), request.getPartition());
         var survivors = request.getSurvivorsList().stream()
                 .map(survivor -> node("survivors", survivor))
                 .toList();

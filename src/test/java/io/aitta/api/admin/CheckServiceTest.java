@@ -51,7 +51,7 @@ class CheckServiceTest {
     private static final long ONE_LOOK_MILLIS = 1_000;
 
     private final FakeNodes nodes = new FakeNodes();
-    private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
+    private TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
     private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
     private OptionalInt planned = OptionalInt.of(0);
     private List<SpaceShortage> shortages = List.of();
@@ -126,6 +126,20 @@ class CheckServiceTest {
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its writes in slot 7")
                 .doesNotContain("secret");
+    }
+
+    @Test
+    void a_child_that_has_not_started_is_critical_only_if_its_parent_has_no_primary() {
+        var next = view.current().toBuilder();
+        next.split(new PartitionId("users", 1, 0));
+        view = TestViews.of(next.build());
+        var check = check(ONE_LOOK_MILLIS);
+        assertThat(check.getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
+        assertThat(check.getFindingsList())
+                .extracting(CheckFinding::getMessage)
+                .contains("users/3 has not started yet: its requests wait for the split");
+        instead(0, "n001", null);
+        assertThat(check(ONE_LOOK_MILLIS).getVerdict()).isEqualTo(CheckVerdict.CHECK_VERDICT_CRITICAL);
     }
 
     private CheckFinding onlyFinding() {

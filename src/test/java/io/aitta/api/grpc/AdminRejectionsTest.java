@@ -151,7 +151,6 @@ class AdminRejectionsTest {
                 no(migrate("default", 0, "", "n1"), "NODE_NOT_FOUND", "from", "no node is named"),
                 no(migrate("default", 0, "n1", ""), "NODE_NOT_FOUND", "to", "no node is named"),
                 no(migrate("", 0, "n1", "n2"), "BAD_TABLE_NAME", "table", "no table is named"),
-                no(migrate("default", 16, "n1", "n2"), "PARTITION_NOT_FOUND", "partition", "0 to 15"),
                 no(migrate("later", -1, "n1", "n2"), "PARTITION_NOT_FOUND", "partition", "no partition 4294967295"),
                 no(
                         migrate("default", 0, "n1", "n2").setExpectedEpoch(-7),
@@ -184,11 +183,11 @@ class AdminRejectionsTest {
                 no(
                         TransferPrimaryRequest.newBuilder()
                                 .setTable("default")
-                                .setPartition(99)
+                                .setPartition(999)
                                 .setNode("n1"),
                         "PARTITION_NOT_FOUND",
                         "partition",
-                        "0 to 15, not 99"),
+                        "no partition 999 in any table"),
                 no(ListMigrationsRequest.newBuilder().setTable("users"), "TABLE_NOT_FOUND", null, "default"),
                 no(CancelMigrationRequest.newBuilder(), "MOVE_NOT_FOUND", "id", "there is no migration 0"),
                 no(CancelMigrationRequest.newBuilder().setId(-1), "MOVE_NOT_FOUND", "id", "18446744073709551615"),
@@ -284,6 +283,12 @@ class AdminRejectionsTest {
                 .map(method -> method.getName())
                 .filter(name -> !ELSEWHERE.contains(name))
                 .forEach(name -> assertThat(methods).contains(name));
+    }
+
+    @Test
+    void a_child_that_this_node_does_not_know_yet_is_left_to_the_orchestrator() {
+        call(migrate("default", 16, "n1", "n2").build());
+        assertThat(open.admin.submitted).last().isInstanceOf(AdminCommand.MoveReplica.class);
     }
 
     @Test

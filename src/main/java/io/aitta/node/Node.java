@@ -6,6 +6,7 @@ import io.aitta.api.AdmissionControl;
 import io.aitta.api.Broadcaster;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.admin.AdminServiceFactory;
 import io.aitta.api.admin.TopologyMessageCache;
 import io.aitta.api.grpc.GrpcServer;
@@ -384,7 +385,8 @@ final class Node implements AutoCloseable {
                         settings.limits(),
                         OrchestratorSettings.splits(settings.config()))
                 .create(orchestrator);
-        var keyBrowser = new KeyBrowser(router, routing, settings.limits());
+        var scripts = new ScriptRegistry(router);
+        var keyBrowser = new KeyBrowser(router, scripts, routing, settings.limits());
         var settingsReport = new SettingsReport(settings.config());
         var logLevels = new LogLevels();
         var bulk = DispatcherSelector.fromConfig(ReplicaContext.BULK_DISPATCHER);
@@ -403,6 +405,7 @@ final class Node implements AutoCloseable {
                         router,
                         changes,
                         broadcaster,
+                        scripts,
                         routing,
                         admin,
                         call -> new HttpService(keyBrowser, settingsReport, logLevels, call),
@@ -415,6 +418,7 @@ final class Node implements AutoCloseable {
                 router,
                 changes,
                 broadcaster,
+                scripts,
                 cursors,
                 admin,
                 routing,

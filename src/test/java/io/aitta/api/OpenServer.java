@@ -59,6 +59,7 @@ public final class OpenServer implements AutoCloseable {
                 partitions,
                 changes,
                 Publisher.NONE,
+                new ScriptRegistry(partitions),
                 new Routing(topology),
                 admin.service,
                 OpenServer::httpService,
@@ -72,7 +73,9 @@ public final class OpenServer implements AutoCloseable {
 
     /** The service Http, with fakes behind it. */
     public static Http httpService(Call call) {
-        var keyBrowser = new KeyBrowser(new FakePartitions(), new Routing(new FakeTopology()), LIMITS);
+        var partitions = new FakePartitions();
+        var keyBrowser =
+                new KeyBrowser(partitions, new ScriptRegistry(partitions), new Routing(new FakeTopology()), LIMITS);
         return new HttpService(keyBrowser, new SettingsReport(ConfigFactory.empty()), new LogLevels(), call);
     }
 

@@ -9,6 +9,7 @@ import io.aitta.api.Call;
 import io.aitta.api.Publisher;
 import io.aitta.api.RequestRecorder;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.watch.BackupService;
 import io.aitta.node.config.BindFailures;
 import io.aitta.node.config.ConfigException;
@@ -94,6 +95,7 @@ public final class GrpcServer {
             PartitionAccess partitions,
             ChangeAccess changes,
             Publisher publisher,
+            ScriptRegistry scripts,
             Routing routing,
             Function<Call, Admin> admin,
             Function<Call, Http> http,
@@ -123,6 +125,7 @@ public final class GrpcServer {
                 services.partitions(),
                 services.changes(),
                 services.publisher(),
+                services.scripts(),
                 services.routing(),
                 admission.limits());
         var rpcs = bind(services, kv, recorder);

@@ -3,6 +3,7 @@ package io.aitta.api.grpc;
 import io.aitta.api.Call;
 import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.keys.BatchService;
 import io.aitta.api.keys.ExpiryClock;
 import io.aitta.api.keys.PartitionRequest;
@@ -90,6 +91,7 @@ record KvService(
             PartitionAccess partitions,
             ChangeAccess changes,
             Publisher publisher,
+            ScriptRegistry scripts,
             Routing routing,
             LimitSettings limits) {
         var validator = new RequestValidator(limits);
@@ -98,7 +100,7 @@ record KvService(
         var writes = new Writes(routing, validator);
         var transactions = new Transactions(routing, validator);
         var batches = new BatchService(partitions, routing, validator, clock);
-        var redis = new RedisCalls(partitions, routing, validator, publisher);
+        var redis = new RedisCalls(partitions, routing, validator, publisher, scripts);
         var scans = new ScanService(partitions, routing, limits);
         var ranges = new RangeService(partitions, routing, validator);
         var watches = new WatchService(changes, routing, validator);

@@ -51,10 +51,6 @@ public record RedisCalls(
     /** An error can quote an argument, and must fit into an HTTP header. */
     private static final int MAX_ERROR_LENGTH = 200;
 
-    public RedisCalls(PartitionAccess partitions, Routing routing, RequestValidator checks, Publisher publisher) {
-        this(partitions, routing, checks, publisher, new ScriptRegistry(partitions));
-    }
-
     /** Whether a request needs the permission to write. */
     public static boolean mayWrite(ExecuteRequest request) {
         return find(request)

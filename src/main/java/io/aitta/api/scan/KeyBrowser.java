@@ -5,6 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.Call;
 import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.keys.RedisCalls;
 import io.aitta.api.keys.RequestValidator;
 import io.aitta.kv.Element;
@@ -39,8 +40,8 @@ public final class KeyBrowser {
     private final ScanService scans;
     private final RedisCalls redis;
 
-    public KeyBrowser(PartitionAccess partitions, Routing routing, LimitSettings limits) {
-        this.redis = new RedisCalls(partitions, routing, new RequestValidator(limits), Publisher.NONE);
+    public KeyBrowser(PartitionAccess partitions, ScriptRegistry scripts, Routing routing, LimitSettings limits) {
+        this.redis = new RedisCalls(partitions, routing, new RequestValidator(limits), Publisher.NONE, scripts);
         this.scans = new ScanService(partitions, routing, limits);
     }
 

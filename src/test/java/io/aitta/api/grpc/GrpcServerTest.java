@@ -10,6 +10,7 @@ import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Publisher;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.TestCalls;
 import io.aitta.api.admin.FakeAdmin;
 import io.aitta.node.config.ConfigException;
@@ -59,6 +60,7 @@ class GrpcServerTest {
                 new FakePartitions(),
                 new FakeChanges(),
                 Publisher.NONE,
+                new ScriptRegistry(new FakePartitions()),
                 new Routing(new FakeTopology()),
                 new FakeAdmin(new FakeTopology(), new FakePartitions(), OpenServer.LIMITS).service,
                 OpenServer::httpService,

@@ -7,6 +7,7 @@ import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.common.NodeId;
 import io.aitta.node.config.LimitSettings;
 import io.aitta.node.config.RedisSettings;
@@ -52,6 +53,7 @@ final class OpenRedisServer implements AutoCloseable {
                                 partitions,
                                 new FakeChanges(topology),
                                 broadcaster,
+                                new ScriptRegistry(partitions),
                                 new Cursors(new NodeId("n1"), List::of, null),
                                 null,
                                 new Routing(topology),

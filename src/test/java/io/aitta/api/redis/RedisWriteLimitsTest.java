@@ -9,6 +9,7 @@ import io.aitta.api.FakeChanges;
 import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.SessionTable;
@@ -223,6 +224,7 @@ class RedisWriteLimitsTest {
                                                 : method.invoke(open.partitions, arguments)),
                                 new FakeChanges(),
                                 open.broadcaster,
+                                new ScriptRegistry(open.partitions),
                                 new Cursors(new NodeId("n1"), List::of, null),
                                 null,
                                 new Routing(open.topology),

@@ -8,6 +8,7 @@ import io.aitta.api.FakePartitions;
 import io.aitta.api.FakeTopology;
 import io.aitta.api.OpenServer;
 import io.aitta.api.Routing;
+import io.aitta.api.ScriptRegistry;
 import io.aitta.api.TestCalls;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
@@ -22,7 +23,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class KeyBrowserTest {
     private final FakePartitions partitions = new FakePartitions();
     private final FakeTopology topology = new FakeTopology();
-    private final KeyBrowser browser = new KeyBrowser(partitions, new Routing(topology), OpenServer.LIMITS);
+    private final KeyBrowser browser =
+            new KeyBrowser(partitions, new ScriptRegistry(partitions), new Routing(topology), OpenServer.LIMITS);
 
     KeyBrowserTest() {
         topology.publish(FakeTopology.of(3, "default", 16));

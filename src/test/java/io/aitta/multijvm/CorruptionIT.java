@@ -177,10 +177,18 @@ class CorruptionIT {
                         .build());
         var table = client.table(name);
         IntStream.range(0, ROTTING_KEYS)
-                .mapToObj(i -> table.set(Load.bytes("key " + i), ByteString.copyFrom(BitRot.value(i))))
+                .mapToObj(i -> table.set(rottingKey(i), ByteString.copyFrom(BitRot.value(i))))
                 .toList()
                 .forEach(AittaFuture::await);
         return table;
+    }
+
+    /**
+     * One hash tag for each third of the slots. A replica reads the edges of all its buckets when it starts, so keys
+     * without tags would all be in the block cache before they rot.
+     */
+    private static ByteString rottingKey(int number) {
+        return Load.bytes("{" + "abc".charAt(number % 3) + "}key " + number);
     }
 
     private static void drop(String table, Shell shell) {
@@ -205,7 +213,7 @@ class CorruptionIT {
 
     private static void assertAllKeysAreRead(AittaTable table) {
         var reads = IntStream.range(0, ROTTING_KEYS)
-                .mapToObj(i -> table.get(Load.bytes("key " + i)))
+                .mapToObj(i -> table.get(rottingKey(i)))
                 .toList();
         for (int i = 0; i < ROTTING_KEYS; i++) {
             assertThat(reads.get(i).await().orElseThrow().bytes().toByteArray()).isEqualTo(BitRot.value(i));

@@ -85,11 +85,13 @@ class GrpcFuzzTest {
     private static void expectResponse(MethodDescriptor method, byte[] request) {
         var before = open.partitions.contents();
         String response = "response";
+        // No primary ever changes here, so a valid transfer responds only shortly before its deadline.
+        int seconds = method.getName().equals("TransferPrimary") ? 3 : 20;
         try {
             ClientCalls.blockingUnaryCall(
                     open.channel,
                     WireTest.bytes(method.getService().getFullName() + "/" + method.getName()),
-                    CallOptions.DEFAULT.withDeadlineAfter(20, TimeUnit.SECONDS),
+                    CallOptions.DEFAULT.withDeadlineAfter(seconds, TimeUnit.SECONDS),
                     request);
         } catch (StatusRuntimeException rejected) {
             response = "rejection";

@@ -3,7 +3,7 @@
     python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt
     python -m grpc_tools.protoc -I ../../src/main/proto -I venv/lib/python3*/site-packages \\
         --python_out=. --grpc_python_out=. aitta/v1/kv.proto aitta/v1/admin.proto aitta/v1/options.proto \\
-        aitta/v1/redis.proto aitta/v1/errors.proto
+        aitta/v1/redis.proto
     python example.py 127.0.0.1:7400
 """
 

@@ -2,6 +2,7 @@ package io.aitta.client;
 
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaException.Rejected;
+import io.aitta.client.transport.Failures;
 import io.aitta.common.SlotMap;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.ExecuteResponse;
@@ -42,7 +43,7 @@ final class RedisCall extends RetryableCall.Single<ExecuteRequest, ExecuteRespon
             } else if (part.getKind() == RedisReply.Kind.ERROR) {
                 result.completeExceptionally(new Rejected(
                         Rejected.Kind.PRECONDITION,
-                        part.getReason(),
+                        Failures.reasonNamed(part.getReason()),
                         part.getText().toStringUtf8()));
             } else {
                 long sum = whole.getInteger() + part.getInteger();

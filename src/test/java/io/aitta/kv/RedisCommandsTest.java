@@ -54,7 +54,7 @@ class RedisCommandsTest {
         run("hset", H, "a", 1);
         for (String wrong :
                 List.of("incr h", "set h v GET", "set h v IFEQ 1", "getdel h", "getex h PX 5", "append h v")) {
-            assertThat(run((Object[]) wrong.split(" ")).getReason()).as(wrong).isEqualTo(ErrorReason.WRONG_TYPE);
+            assertThat(run((Object[]) wrong.split(" ")).getReason()).as(wrong).isEqualTo(ErrorReason.WRONG_TYPE.name());
         }
         for (byte[] wrong : List.of(
                 TestOperations.increment(H, 1, 0, null),
@@ -67,8 +67,8 @@ class RedisCommandsTest {
         assertThat(state.revision).isEqualTo(1);
 
         run("set", H, 1);
-        assertThat(run("hset", H, "a", 1).getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
-        assertThat(run("hdel", H, "a").getReason()).isEqualTo(ErrorReason.WRONG_TYPE);
+        assertThat(run("hset", H, "a", 1).getReason()).isEqualTo(ErrorReason.WRONG_TYPE.name());
+        assertThat(run("hdel", H, "a").getReason()).isEqualTo(ErrorReason.WRONG_TYPE.name());
         assertThat(state.read("h")).contains("1");
     }
 
@@ -76,7 +76,7 @@ class RedisCommandsTest {
     void fieldsAreIncrementedLikeValues() {
         assertThat(run("hincrby", H, "n", 5).getInteger()).isEqualTo(5);
         assertThat(run("hincrbyfloat", H, "n", "0.25").getText()).isEqualTo(bytes("5.25"));
-        assertThat(run("hincrby", H, "n", 5).getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
+        assertThat(run("hincrby", H, "n", 5).getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER.name());
         assertThat(state.fields().get(H)).containsOnlyKeys(bytes("n"));
     }
 
@@ -129,7 +129,7 @@ class RedisCommandsTest {
     })
     void whatIsNoDecimalNumberOrTooLargeIsRejected(String value, String amount, ErrorReason reason) {
         run("set", "k", value);
-        assertThat(run("incrbyfloat", "k", amount).getReason()).isEqualTo(reason);
+        assertThat(run("incrbyfloat", "k", amount).getReason()).isEqualTo(reason.name());
         assertThat(state.read("k")).contains(value);
     }
 
@@ -181,7 +181,7 @@ class RedisCommandsTest {
         var replies = apply(write(transaction)).getRedis();
 
         assertThat(state.values().get(H).getVersion()).isEqualTo(2);
-        assertThat(replies.getElements(1).getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER);
+        assertThat(replies.getElements(1).getReason()).isEqualTo(ErrorReason.NOT_A_NUMBER.name());
         assertThat(replies.getElements(2).getText()).isEqualTo(bytes("1"));
 
         run("set", "text", "y");
@@ -228,7 +228,7 @@ class RedisCommandsTest {
     void aReadCannotWrite() {
         var reply = state.get(Commands.read(command("set", H, 1)), 1000).getRedis();
 
-        assertThat(reply.getReason()).isEqualTo(ErrorReason.INTERNAL);
+        assertThat(reply.getReason()).isEqualTo(ErrorReason.INTERNAL.name());
         assertThat(state.values()).isEmpty();
     }
 

@@ -122,8 +122,7 @@ class ExamplesIT {
                 "aitta/v1/kv.proto",
                 "aitta/v1/admin.proto",
                 "aitta/v1/options.proto",
-                "aitta/v1/redis.proto",
-                "aitta/v1/errors.proto");
+                "aitta/v1/redis.proto");
         assertThat(generated.status()).as(generated.err()).isZero();
         var expected = expected("True", "False", "[70, 30]");
         var program = example.resolve("example.py").toString();

@@ -24,6 +24,7 @@ final class Step {
     private static final Outcome DROPPED = Outcome.newBuilder()
             .setRedis(RedisReply.newBuilder()
                     .setKind(RedisReply.Kind.ERROR)
+                    .setReason(ErrorReason.OUTCOME_UNKNOWN.name())
                     .setText(ByteString.copyFromUtf8(
                             "ERR the command has run, but its reply was dropped for lack of memory")))
             .build();
@@ -96,7 +97,7 @@ final class Step {
         return error != null
                 ? error.reason() == reason
                 : outcome.getRejected().getReason() == reason
-                        || outcome.getRedis().getReason() == reason;
+                        || outcome.getRedis().getReason().equals(reason.name());
     }
 
     /**
@@ -186,7 +187,8 @@ final class Step {
 
     static RedisReply requireNoError(RedisReply reply) {
         if (isError(reply)) {
-            throw new RedisException(reply.getReason(), reply.getText().toStringUtf8());
+            throw new RedisException(
+                    ErrorReason.valueOf(reply.getReason()), reply.getText().toStringUtf8());
         }
         return reply;
     }

@@ -172,7 +172,7 @@ public final class Failures {
     }
 
     /** Decodes a reason, which is sent by name, as google.rpc.ErrorInfo requires. */
-    static ErrorReason reasonNamed(String name) {
+    public static ErrorReason reasonNamed(String name) {
         var value = ErrorReason.getDescriptor().findValueByName(name);
         return value == null ? ErrorReason.UNRECOGNIZED : ErrorReason.valueOf(value);
     }

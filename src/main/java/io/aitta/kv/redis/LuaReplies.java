@@ -34,7 +34,9 @@ final class LuaReplies {
     }
 
     static RedisReply error(String text) {
-        return line(Kind.ERROR, text).setReason(ErrorReason.MALFORMED_REQUEST).build();
+        return line(Kind.ERROR, text)
+                .setReason(ErrorReason.MALFORMED_REQUEST.name())
+                .build();
     }
 
     private static RedisReply.Builder line(Kind kind, String text) {

@@ -29,7 +29,7 @@ public final class Replies {
 
     public static RedisReply error(RedisException error) {
         return of(Kind.ERROR)
-                .setReason(error.reason())
+                .setReason(error.reason().name())
                 .setText(ByteString.copyFromUtf8(error.getMessage()))
                 .build();
     }

@@ -21,6 +21,7 @@ import io.aitta.cli.tools.bench.Workload;
 import io.aitta.client.AittaClient;
 import io.aitta.client.AittaException.Rejected;
 import io.aitta.client.AittaTable;
+import io.aitta.client.ScanOptions;
 import io.aitta.proto.v1.DescribeTableRequest;
 import java.time.Duration;
 import java.util.List;
@@ -133,6 +134,12 @@ final class BenchCommand extends CliCommand {
     @Mixin
     private WriteMixin writes;
 
+    @Option(
+            names = "--ordered",
+            description = "Scan in key order, as YCSB specifies. That is much slower: "
+                    + "without it, a short scan reads one bucket of slots instead of 256.")
+    private boolean ordered;
+
     @Option(names = "--partitions", paramLabel = "N", description = "For a new table (default: 1).")
     private Integer partitions;
 
@@ -171,7 +178,8 @@ final class BenchCommand extends CliCommand {
         BenchPlan plan = output.plan();
         Consumer<BenchReport.IntervalReport> live =
                 progress.isEnabled() ? second -> progress().println(output.line(second)) : second -> {};
-        var bench = new Bench(BenchStore.of(table), plan, live);
+        var scans = ordered ? ScanOptions.DEFAULT.ordered() : ScanOptions.DEFAULT;
+        var bench = new Bench(BenchStore.of(table, scans), plan, live);
         try (var interrupts = InterruptHandler.onCtrlC(bench::stop)) {
             if ((load == null ? plan.workload().isReading() : load) && !bench.load()) {
                 throw CommandException.rejected("stopped while keys were loaded; nothing was measured");

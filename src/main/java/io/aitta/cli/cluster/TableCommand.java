@@ -93,8 +93,10 @@ final class TableCommand extends CommandGroup {
                     .setOptions(options.options());
             var response = admin().createTable(request.build());
             printResult(
-                    "table " + name + " created: " + response.getTable().getPartitions() + " partitions, "
-                            + response.getTable().getReplicas() + " replicas, epoch " + response.getEpoch(),
+                    "table " + name + " created: "
+                            + Text.count(response.getTable().getPartitions(), "partition") + ", "
+                            + Text.count(response.getTable().getReplicas(), "replica") + ", epoch "
+                            + response.getEpoch(),
                     response);
             if (response.getPartitionsNotReady() > 0) {
                 warn("the table is created, but " + response.getPartitionsNotReady()

@@ -175,7 +175,7 @@ class CommandsTest extends SingleNodeFixture {
     void tablesAreMadeShownAndDropped() throws Exception {
         var created = shell.run("table", "create", "t", "--partitions", "2", "--replicas", "1");
         long epoch = createdEpoch("t");
-        expect(created, 0, "table t created: 2 partitions, 1 replicas, epoch " + epoch + "\n");
+        expect(created, 0, "table t created: 2 partitions, 1 replica, epoch " + epoch + "\n");
         expect(
                 shell.run("table", "list"),
                 0,

@@ -28,7 +28,7 @@ public interface BenchStore {
     CompletionStage<Boolean> setIfVersion(ByteString key, ByteString value, long version);
 
     /**
-     * Reads entries in key order, starting at a key.
+     * Reads entries whose keys are not before this one.
      *
      * @return the number of entries that were read
      */
@@ -40,6 +40,11 @@ public interface BenchStore {
 
     /** Adapts {@code table}, keeping its deadline and consistency settings. */
     static BenchStore of(AittaTable table) {
+        return of(table, ScanOptions.DEFAULT);
+    }
+
+    /** As above, with options for the scans. */
+    static BenchStore of(AittaTable table, ScanOptions scans) {
         return new BenchStore() {
             @Override
             public CompletionStage<Optional<VersionedValue>> get(ByteString key) {
@@ -66,7 +71,7 @@ public interface BenchStore {
              * Reads further pages until the limit is reached. A page may have fewer entries than requested, or none.
              */
             private CompletionStage<Integer> scan(KeyRange range, int limit, ByteString cursor, int before) {
-                var options = ScanOptions.DEFAULT.ordered().limit(limit - before);
+                var options = scans.limit(limit - before);
                 return table.scanPage(range, options, cursor).thenCompose(page -> {
                     int entries = before + page.entries().size();
                     return page.isLast() || entries >= limit

@@ -1,7 +1,7 @@
 package io.aitta.api;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.ClusterHealth;
+import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.CriticalActors;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.proto.record.v1.Broadcast;

@@ -1,7 +1,7 @@
 package io.aitta.api;
 
 import io.aitta.api.MemoryBudget.Reservation;
-import io.aitta.node.config.GrpcSettings;
+import io.aitta.config.GrpcSettings;
 import io.aitta.proto.v1.ErrorReason;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.http.javadsl.model.HttpHeader;

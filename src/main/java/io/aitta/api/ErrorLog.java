@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import io.aitta.node.metrics.Outcome;
+import io.aitta.metrics.Outcome;
 import java.util.Locale;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

@@ -1,6 +1,6 @@
 package io.aitta.api;
 
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 
 /**
  * Decides whether a pipeline (a Redis connection or a streaming session) may start another request. Not thread-safe.

@@ -1,7 +1,7 @@
 package io.aitta.api;
 
 import io.aitta.common.PartitionId;
-import io.aitta.node.health.ClusterHealth;
+import io.aitta.health.ClusterHealth;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.partition.transport.NodeClock;
 import java.util.function.Predicate;

@@ -1,13 +1,13 @@
 package io.aitta.api;
 
 import com.google.protobuf.Descriptors.MethodDescriptor;
-import io.aitta.node.metrics.Metrics;
-import io.aitta.node.metrics.Outcome;
-import io.aitta.node.metrics.RequestMetrics;
-import io.aitta.node.metrics.RequestMetrics.Kind;
-import io.aitta.node.metrics.SlowLog;
-import io.aitta.node.metrics.SlowRequest;
-import io.aitta.node.metrics.Tracing;
+import io.aitta.metrics.Metrics;
+import io.aitta.metrics.Outcome;
+import io.aitta.metrics.RequestMetrics;
+import io.aitta.metrics.RequestMetrics.Kind;
+import io.aitta.metrics.SlowLog;
+import io.aitta.metrics.SlowRequest;
+import io.aitta.metrics.Tracing;
 import io.aitta.proto.v1.OptionsProto;
 import java.util.Locale;
 

@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.Response;
 import io.aitta.partition.replica.PartitionAccess.Write;
 import io.aitta.proto.record.v1.TableSettings;

@@ -2,8 +2,8 @@ package io.aitta.api;
 
 import com.google.protobuf.ByteString;
 import io.aitta.common.NodeId;
+import io.aitta.health.ClusterHealth;
 import io.aitta.kv.redis.Glob;
-import io.aitta.node.health.ClusterHealth;
 import io.aitta.proto.record.v1.Broadcast;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.record.v1.Subscriber;

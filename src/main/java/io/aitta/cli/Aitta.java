@@ -4,7 +4,7 @@ import io.aitta.cli.command.ExitStatus;
 import io.aitta.cli.command.GlobalOptions;
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.node.CdsArchive;
-import io.aitta.node.config.Logback;
+import io.aitta.config.Logback;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.util.internal.logging.InternalLoggerFactory;
 import io.grpc.netty.shaded.io.netty.util.internal.logging.JdkLoggerFactory;

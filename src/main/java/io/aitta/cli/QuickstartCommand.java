@@ -14,7 +14,7 @@ import io.aitta.cli.node.NodePlan;
 import io.aitta.cli.node.ServeCommand;
 import io.aitta.cli.text.Text;
 import io.aitta.client.Endpoint;
-import io.aitta.node.config.DataDirectory;
+import io.aitta.config.DataDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

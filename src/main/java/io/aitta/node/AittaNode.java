@@ -2,10 +2,10 @@ package io.aitta.node;
 
 import com.google.common.base.Throwables;
 import io.aitta.common.HostPort;
-import io.aitta.node.config.ConfigException;
-import io.aitta.node.config.DataDirectory;
-import io.aitta.node.config.Directories;
-import io.aitta.node.config.Settings;
+import io.aitta.config.ConfigException;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.Directories;
+import io.aitta.config.Settings;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;

@@ -1,9 +1,9 @@
 package io.aitta.node;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.ClusterHealth;
-import io.aitta.node.health.ClusterHealth.NodeState;
-import io.aitta.node.health.Fault;
+import io.aitta.health.ClusterHealth;
+import io.aitta.health.ClusterHealth.NodeState;
+import io.aitta.health.Fault;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;

@@ -2,11 +2,11 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.reconciler.PartitionReport;
 import io.aitta.partition.agent.NodeAgents.NodeReport;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.raft.Term;
+import io.aitta.topology.reconciler.PartitionReport;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;

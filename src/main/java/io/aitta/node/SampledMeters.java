@@ -2,14 +2,14 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
-import io.aitta.orchestrator.reconciler.PartitionReport;
+import io.aitta.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import io.aitta.storage.rocksdb.StoreStatistics;
+import io.aitta.topology.reconciler.PartitionReport;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;

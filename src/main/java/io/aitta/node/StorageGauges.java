@@ -2,7 +2,7 @@ package io.aitta.node;
 
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.SlotRule;
-import io.aitta.node.metrics.NodeStatistics.ResourceUsage;
+import io.aitta.metrics.NodeStatistics.ResourceUsage;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import java.io.IOException;

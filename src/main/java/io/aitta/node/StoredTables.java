@@ -5,10 +5,9 @@ import io.aitta.api.watch.RowEvents;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotMap;
 import io.aitta.common.SlotRange;
+import io.aitta.config.ResourceUnavailableException;
 import io.aitta.kv.SlotRanges;
-import io.aitta.node.config.ResourceUnavailableException;
-import io.aitta.orchestrator.singleton.ClusterFile;
-import io.aitta.orchestrator.topology.TableInfo;
+import io.aitta.orchestrator.ClusterFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupEvents;
@@ -21,6 +20,7 @@ import io.aitta.storage.rocksdb.OfflineStore;
 import io.aitta.storage.rocksdb.ReplicaStore;
 import io.aitta.storage.rocksdb.RocksStore;
 import io.aitta.storage.rocksdb.StoreException;
+import io.aitta.topology.TableInfo;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -47,7 +47,7 @@ public final class StoredTables implements AutoCloseable {
     private final List<String> incomplete = new ArrayList<>();
     private long newestMillis;
 
-    private StoredTables(RocksStore store, io.aitta.orchestrator.topology.Topology known) {
+    private StoredTables(RocksStore store, io.aitta.topology.Topology known) {
         this.store = store;
         topology.setClusterId(known.clusterId());
         known.tables().stream().filter(table -> !table.name().startsWith("_")).forEach(this::add);

@@ -1,7 +1,6 @@
 /**
- * The control plane: it decides which node holds which replica, and drives the cluster toward that state.
- * {@code topology} is the model, {@code balancer} plans moves, {@code reconciler} executes them, and {@code membership}
- * forms the cluster. These four are pure; {@code singleton} runs them on Pekko. Start at
- * {@link io.aitta.orchestrator.singleton.Orchestrator}.
+ * The actors of the control plane: the cluster singleton that writes the topology to {@code _meta}, and those on every
+ * node that join the cluster, register the node and receive the topology. Start at
+ * {@link io.aitta.orchestrator.Orchestrator}.
  */
 package io.aitta.orchestrator;

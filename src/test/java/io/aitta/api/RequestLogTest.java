@@ -12,8 +12,8 @@ import ch.qos.logback.classic.encoder.JsonEncoder;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.google.rpc.ErrorInfo;
-import io.aitta.node.metrics.SlowRequest;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.SlowRequest;
+import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;
@@ -201,7 +201,7 @@ class RequestLogTest {
         var call = TestCalls.within(java.time.Duration.ofSeconds(1));
         var problem = ApiException.of(ErrorReason.OVERLOADED, "later");
         for (int i = 0; i < 5; i++) {
-            few.log(call.context(), problem, io.aitta.node.metrics.Outcome.OVERLOADED, 1);
+            few.log(call.context(), problem, io.aitta.metrics.Outcome.OVERLOADED, 1);
         }
         assertThat(problems()).hasSize(2);
     }

@@ -29,10 +29,7 @@ class LayersTest {
         "io.aitta.common",
         "io.aitta.raft..",
         "io.aitta.kv..",
-        "io.aitta.orchestrator.topology..",
-        "io.aitta.orchestrator.balancer..",
-        "io.aitta.orchestrator.reconciler..",
-        "io.aitta.orchestrator.membership.."
+        "io.aitta.topology.."
     };
 
     @Test
@@ -73,7 +70,7 @@ class LayersTest {
                 .that()
                 .resideInAnyPackage(PURE)
                 .and()
-                .resideOutsideOfPackages("io.aitta.kv..", "io.aitta.orchestrator..")
+                .resideOutsideOfPackages("io.aitta.kv..", "io.aitta.topology..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("io.aitta.proto..", "com.google.protobuf..")
@@ -85,15 +82,15 @@ class LayersTest {
         layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
                 .layer("topology")
-                .definedBy("io.aitta.orchestrator.topology")
+                .definedBy("io.aitta.topology")
                 .layer("balancer")
-                .definedBy("io.aitta.orchestrator.balancer..")
+                .definedBy("io.aitta.topology.balancer..")
                 .layer("rules")
-                .definedBy("io.aitta.orchestrator.topology.rules..")
+                .definedBy("io.aitta.topology.rules..")
                 .layer("reconciler")
-                .definedBy("io.aitta.orchestrator.reconciler..")
+                .definedBy("io.aitta.topology.reconciler..")
                 .layer("membership")
-                .definedBy("io.aitta.orchestrator.membership..")
+                .definedBy("io.aitta.topology.membership..")
                 .whereLayer("topology")
                 .mayNotAccessAnyLayer()
                 .whereLayer("balancer")
@@ -119,6 +116,7 @@ class LayersTest {
                         "io.aitta.kv..",
                         "io.aitta.raft..",
                         "io.aitta.orchestrator..",
+                        "io.aitta.topology..",
                         "io.aitta.storage..")
                 .check(AITTA);
     }
@@ -285,11 +283,11 @@ class LayersTest {
                 .layer("http")
                 .definedBy("io.aitta.api.http..")
                 .layer("orchestrator")
-                .definedBy("io.aitta.orchestrator.singleton..")
+                .definedBy("io.aitta.orchestrator..")
                 .layer("partition")
                 .definedBy("io.aitta.partition..")
                 .layer("health")
-                .definedBy("io.aitta.node.health..")
+                .definedBy("io.aitta.health..")
                 .layer("inspect")
                 .definedBy("io.aitta.cli.tools.inspect..")
                 .layer("store")
@@ -297,13 +295,13 @@ class LayersTest {
                 .layer("journal")
                 .definedBy("io.aitta.storage.journal..")
                 .layer("security")
-                .definedBy("io.aitta.node.security..")
+                .definedBy("io.aitta.security..")
                 .layer("metrics")
-                .definedBy("io.aitta.node.metrics..")
+                .definedBy("io.aitta.metrics..")
                 .layer("round")
                 .definedBy("io.aitta.common.round..")
                 .layer("config")
-                .definedBy("io.aitta.node.config..")
+                .definedBy("io.aitta.config..")
                 .layer("pure")
                 .definedBy(PURE)
                 .whereLayer("cli")

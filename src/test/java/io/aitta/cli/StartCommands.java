@@ -2,7 +2,7 @@ package io.aitta.cli;
 
 import io.aitta.cli.command.IoStreams;
 import io.aitta.cli.node.ServeCommand;
-import io.aitta.node.config.ServeOptions;
+import io.aitta.config.ServeOptions;
 import java.util.List;
 import picocli.CommandLine.ParseResult;
 

@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.cli.StartCommands;
-import io.aitta.node.config.ServeOptions;
-import io.aitta.node.config.Settings;
-import io.aitta.node.security.Handshake;
-import io.aitta.node.security.Security;
-import io.aitta.node.security.TestCa;
-import io.aitta.node.security.Tokens;
+import io.aitta.config.ServeOptions;
+import io.aitta.config.Settings;
+import io.aitta.security.Handshake;
+import io.aitta.security.Security;
+import io.aitta.security.TestCa;
+import io.aitta.security.Tokens;
 import io.fabric8.kubernetes.api.model.ConfigMap;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerPort;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.cli.StartCommands;
-import io.aitta.node.config.Settings;
+import io.aitta.config.Settings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

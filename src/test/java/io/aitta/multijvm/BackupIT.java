@@ -13,7 +13,7 @@ import io.aitta.client.AittaException;
 import io.aitta.client.AittaTable;
 import io.aitta.client.ReadOutcome;
 import io.aitta.client.SetOptions;
-import io.aitta.node.config.Directories;
+import io.aitta.config.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

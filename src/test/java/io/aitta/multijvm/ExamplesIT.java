@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assumptions.abort;
 import io.aitta.Prerequisites;
 import io.aitta.Programs;
 import io.aitta.common.NewTables;
-import io.aitta.node.config.Directories;
+import io.aitta.config.Directories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

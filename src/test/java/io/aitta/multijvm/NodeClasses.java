@@ -1,6 +1,6 @@
 package io.aitta.multijvm;
 
-import io.aitta.node.config.Directories;
+import io.aitta.config.Directories;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.client.AittaClient;
-import io.aitta.node.config.ResourceUnavailableException;
-import io.aitta.node.security.Tokens;
+import io.aitta.config.ResourceUnavailableException;
 import io.aitta.proto.v1.ListNodesRequest;
+import io.aitta.security.Tokens;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.aitta.Await;
 import io.aitta.common.NodeId;
-import io.aitta.node.config.DataDirectory;
-import io.aitta.node.config.ResourceUnavailableException;
-import io.aitta.node.config.Settings;
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.ResourceUnavailableException;
+import io.aitta.config.Settings;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.raft.Term;
 import io.aitta.storage.journal.OfflineJournal;

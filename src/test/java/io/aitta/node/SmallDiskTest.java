@@ -7,7 +7,7 @@ import io.aitta.Await;
 import io.aitta.LoopDisk;
 import io.aitta.cli.Shell;
 import io.aitta.client.AittaClient;
-import io.aitta.node.config.ConfigException;
+import io.aitta.config.ConfigException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

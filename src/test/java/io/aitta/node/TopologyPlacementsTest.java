@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.membership.KnownCluster;
-import io.aitta.orchestrator.membership.KnownCluster.MetaMember;
-import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.Topology;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Topology;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.membership.KnownCluster.MetaMember;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

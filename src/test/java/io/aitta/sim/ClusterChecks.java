@@ -4,12 +4,12 @@ import static io.aitta.sim.SimulationFailure.unless;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.reconciler.ReplicaCommand;
-import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.Topology;
 import io.aitta.raft.Membership;
+import io.aitta.topology.Move;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.HashSet;
 import java.util.List;
 

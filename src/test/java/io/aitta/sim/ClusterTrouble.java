@@ -1,16 +1,16 @@
 package io.aitta.sim;
 
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.Halving;
-import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Preference;
-import io.aitta.orchestrator.topology.Topology;
-import io.aitta.orchestrator.topology.TopologyCommand;
-import io.aitta.orchestrator.topology.TopologyCommand.ByAdmin;
-import io.aitta.orchestrator.topology.rules.Decision;
 import io.aitta.raft.Membership;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Halving;
+import io.aitta.topology.Move;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Preference;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.rules.Decision;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;

@@ -3,13 +3,13 @@ package io.aitta.sim;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.topology.AdminCommand;
-import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.TopologyCommand;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.raft.Membership;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Move;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TopologyCommand;
 import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.EnumSet;

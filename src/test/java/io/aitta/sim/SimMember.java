@@ -1,8 +1,6 @@
 package io.aitta.sim;
 
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Effect;
 import io.aitta.raft.Entry;
@@ -13,6 +11,8 @@ import io.aitta.raft.RaftNode;
 import io.aitta.raft.Ready;
 import io.aitta.raft.SafetyRules;
 import io.aitta.raft.Status;
+import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.util.ArrayDeque;
 import java.util.Optional;
 import java.util.function.Consumer;

@@ -2,10 +2,10 @@ package io.aitta.api.admin;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.Call;
-import io.aitta.orchestrator.singleton.OrchestratorReply;
-import io.aitta.orchestrator.topology.AdminCommand;
+import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.AdminCommand;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
@@ -24,7 +24,7 @@ interface AdminCommandSender {
             ErrorReason.SCAN_EXPIRED,
             ErrorReason.STOPPING);
 
-    /** Like {@link io.aitta.orchestrator.singleton.OrchestratorClient#submit}, whose stage never fails. */
+    /** Like {@link io.aitta.orchestrator.OrchestratorClient#submit}, whose stage never fails. */
     CompletionStage<OrchestratorReply> submit(AdminCommand command, long deadlineNanos);
 
     /** The stage fails with {@link ApiException} unless the command succeeds. */

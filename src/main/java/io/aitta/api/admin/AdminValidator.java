@@ -5,13 +5,13 @@ import io.aitta.api.ApiException;
 import io.aitta.api.TableNames;
 import io.aitta.api.TextSanitizer;
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.rules.TopologyState;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Table;
 import io.aitta.proto.v1.Topology;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.rules.TopologyState;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -83,7 +83,7 @@ final class AdminValidator {
     }
 
     /** @throws ApiException if the topology has no such partition */
-    static PartitionInfo partition(io.aitta.orchestrator.topology.Topology topology, String table, int partition) {
+    static PartitionInfo partition(io.aitta.topology.Topology topology, String table, int partition) {
         return topology.partition(table, partition)
                 .orElseThrow(
                         () -> noSuchPartition("there is no partition " + partition + " of a table '" + table + "'"));

@@ -1,9 +1,9 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.metrics.Latency;
-import io.aitta.node.metrics.NodeStatistics;
-import io.aitta.node.metrics.NodeStatistics.TableTraffic;
+import io.aitta.metrics.Latency;
+import io.aitta.metrics.NodeStatistics;
+import io.aitta.metrics.NodeStatistics.TableTraffic;
 import io.aitta.partition.agent.NodeAgents.NodeReport;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;

@@ -1,10 +1,6 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.proto.v1.Partition;
@@ -12,6 +8,10 @@ import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.raft.GroupStatus;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.reconciler.PartitionReport;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;

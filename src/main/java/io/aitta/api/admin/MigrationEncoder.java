@@ -2,15 +2,15 @@ package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.reconciler.MoveSteps;
-import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.ReplicaInfo;
-import io.aitta.orchestrator.topology.Topology;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.raft.GroupStatus;
+import io.aitta.topology.Move;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.reconciler.MoveSteps;
+import io.aitta.topology.reconciler.PartitionReport;
 import java.util.Optional;
 
 /**

@@ -1,8 +1,8 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
-import io.aitta.orchestrator.topology.NodeInfo;
-import io.aitta.orchestrator.topology.Topology;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;

@@ -1,13 +1,13 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.topology.Move;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.TableInfo;
-import io.aitta.orchestrator.topology.Topology;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
+import io.aitta.topology.Move;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
 import java.util.LinkedHashMap;
 import java.util.Map;
 

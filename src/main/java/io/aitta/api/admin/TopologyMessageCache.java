@@ -2,11 +2,11 @@ package io.aitta.api.admin;
 
 import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
-import io.aitta.node.health.ClusterHealth;
-import io.aitta.orchestrator.singleton.TopologyView;
-import io.aitta.orchestrator.topology.Topology;
+import io.aitta.health.ClusterHealth;
+import io.aitta.orchestrator.TopologyView;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.topology.Topology;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -32,7 +32,7 @@ public final class TopologyMessageCache implements TopologySource, AutoCloseable
         this(view, health, Set.of());
     }
 
-    /** @param forgottenAddresses see {@link io.aitta.orchestrator.singleton.RememberedAddresses#forgotten} */
+    /** @param forgottenAddresses see {@link io.aitta.orchestrator.RememberedAddresses#forgotten} */
     public TopologyMessageCache(TopologyView view, ClusterHealth health, Set<String> forgottenAddresses) {
         this.forgottenAddresses = Set.copyOf(forgottenAddresses);
         this.view = view;

@@ -1,13 +1,13 @@
 package io.aitta.api.admin;
 
 import io.aitta.api.TopologySource;
-import io.aitta.orchestrator.singleton.OrchestratorClient.HistoryReply;
-import io.aitta.orchestrator.topology.Epoch;
-import io.aitta.orchestrator.topology.Topology;
+import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.GetTopologyRequest;
 import io.aitta.proto.v1.TopologyHistory;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Topology;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -18,8 +18,8 @@ import java.util.function.Function;
  * Reports the current topology, past ones, and the changes between them, from the history in {@code _meta}. The past
  * states of nodes (up or down) are not known. Thread-safe.
  *
- * @param past as {@link io.aitta.orchestrator.singleton.OrchestratorClient#topologyAt}
- * @param history as {@link io.aitta.orchestrator.singleton.OrchestratorClient#history}
+ * @param past as {@link io.aitta.orchestrator.OrchestratorClient#topologyAt}
+ * @param history as {@link io.aitta.orchestrator.OrchestratorClient#history}
  */
 record TopologyService(
         TopologySource messages,

@@ -1,6 +1,6 @@
 package io.aitta.api.grpc;
 
-import io.aitta.node.config.FileDescriptorLimit;
+import io.aitta.config.FileDescriptorLimit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.stream.Materializer;

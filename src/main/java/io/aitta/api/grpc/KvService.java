@@ -14,7 +14,7 @@ import io.aitta.api.keys.Writes;
 import io.aitta.api.scan.RangeService;
 import io.aitta.api.scan.ScanService;
 import io.aitta.api.watch.WatchService;
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.proto.v1.AppendRequest;

@@ -5,11 +5,11 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.MethodDescriptor;
 import com.google.protobuf.Message;
 import io.aitta.api.keys.RedisCalls;
-import io.aitta.node.security.Principal;
-import io.aitta.node.security.Role;
 import io.aitta.proto.v1.Access;
 import io.aitta.proto.v1.ExecuteRequest;
 import io.aitta.proto.v1.OptionsProto;
+import io.aitta.security.Principal;
+import io.aitta.security.Role;
 import io.grpc.health.v1.HealthProto;
 
 /** The permission that a method requires, as declared by its options in the .proto file. Immutable. */
@@ -54,7 +54,7 @@ final class RpcPermission {
         return role == Access.Role.ROLE_READ_ONLY || role == Access.Role.ROLE_READ_WRITE ? tableOf(request) : null;
     }
 
-    /** @throws io.aitta.node.security.AccessDenied if {@code caller} lacks the permission for this request */
+    /** @throws io.aitta.security.AccessDenied if {@code caller} lacks the permission for this request */
     void require(Principal caller, Message request) {
         if (isOpen) {
             return;

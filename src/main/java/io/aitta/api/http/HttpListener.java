@@ -4,7 +4,7 @@ import io.aitta.api.MemoryBudget;
 import io.aitta.api.MemoryBudget.Account;
 import io.aitta.api.TlsLayer;
 import io.aitta.common.HostPort;
-import io.aitta.node.security.Tls;
+import io.aitta.security.Tls;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;

@@ -2,7 +2,7 @@ package io.aitta.api.http;
 
 import io.aitta.api.Call;
 import io.aitta.api.scan.KeyBrowser;
-import io.aitta.node.config.SettingsReport;
+import io.aitta.config.SettingsReport;
 import io.aitta.proto.v1.BrowseKeysRequest;
 import io.aitta.proto.v1.BrowseKeysResponse;
 import io.aitta.proto.v1.GetConfigRequest;

@@ -4,7 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import io.aitta.api.ApiException;
-import io.aitta.node.config.Logback;
+import io.aitta.config.Logback;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.GetLoggerRequest;
 import io.aitta.proto.v1.ListLoggersRequest;

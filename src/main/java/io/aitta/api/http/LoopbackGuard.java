@@ -2,8 +2,8 @@ package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.TextSanitizer;
-import io.aitta.node.security.Authorizer;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.security.Authorizer;
 import java.net.InetAddress;
 import java.util.Optional;
 import java.util.regex.Pattern;

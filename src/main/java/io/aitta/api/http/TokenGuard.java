@@ -1,10 +1,10 @@
 package io.aitta.api.http;
 
 import io.aitta.api.ApiException;
-import io.aitta.node.security.AccessDenied;
-import io.aitta.node.security.Authorizer;
-import io.aitta.node.security.Principal;
-import io.aitta.node.security.Role;
+import io.aitta.security.AccessDenied;
+import io.aitta.security.Authorizer;
+import io.aitta.security.Principal;
+import io.aitta.security.Role;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Locale;

@@ -5,7 +5,7 @@ import io.aitta.api.ApiException;
 import io.aitta.api.RoutingTable;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.TableNames;
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.proto.record.v1.SessionStamp;
 import io.aitta.proto.record.v1.TableSettings;

@@ -2,7 +2,7 @@ package io.aitta.api.redis;
 
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.node.security.Role;
+import io.aitta.security.Role;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;

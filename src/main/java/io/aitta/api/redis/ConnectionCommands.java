@@ -2,9 +2,9 @@ package io.aitta.api.redis;
 
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.node.security.AccessDenied;
-import io.aitta.node.security.Principal;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.security.AccessDenied;
+import io.aitta.security.Principal;
 import java.util.LinkedHashMap;
 import java.util.List;
 

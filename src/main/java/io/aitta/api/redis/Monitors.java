@@ -1,6 +1,6 @@
 package io.aitta.api.redis;
 
-import io.aitta.node.security.Role;
+import io.aitta.security.Role;
 import java.time.Instant;
 import java.util.HexFormat;
 import java.util.Locale;

@@ -2,11 +2,11 @@ package io.aitta.api.redis;
 
 import io.aitta.api.ApiException;
 import io.aitta.api.redis.Command.Right;
-import io.aitta.node.security.AccessDenied;
-import io.aitta.node.security.PortSecurity;
-import io.aitta.node.security.Principal;
-import io.aitta.node.security.Role;
 import io.aitta.proto.v1.ErrorReason;
+import io.aitta.security.AccessDenied;
+import io.aitta.security.PortSecurity;
+import io.aitta.security.Principal;
+import io.aitta.security.Role;
 import java.util.List;
 import java.util.function.Consumer;
 

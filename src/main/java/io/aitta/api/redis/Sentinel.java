@@ -5,10 +5,10 @@ import io.aitta.api.RoutingTable;
 import io.aitta.api.redis.ClusterView.Member;
 import io.aitta.kv.redis.Publications;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.node.security.AuditLog;
 import io.aitta.proto.record.v1.Publication;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TransferPrimaryRequest;
+import io.aitta.security.AuditLog;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -173,7 +173,7 @@ final class Sentinel {
         var services = request.services;
         var master = view(request, routing).master();
         String table = Databases.settingsTableOf(routing, tableOf(request.text(2)));
-        services.permissions().require(request, caller -> caller.requireEverywhere(io.aitta.node.security.Role.ADMIN));
+        services.permissions().require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
         int partition = routing.table(table).slots().partitionOfSlot(0);
         String target = routing.table(table).replicasOf(partition).stream()
                 .filter(replica -> replica.getRole() != Role.ROLE_LEARNER)

@@ -5,10 +5,10 @@ import io.aitta.api.ScriptRegistry;
 import io.aitta.kv.redis.Glob;
 import io.aitta.kv.redis.Numbers;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.node.security.AuditLog;
 import io.aitta.proto.v1.AlterTableRequest;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.security.AuditLog;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -173,7 +173,7 @@ final class ServerCommands {
     private static void requireNodeAdmin(Request request) {
         request.services
                 .permissions()
-                .require(request, caller -> caller.requireEverywhere(io.aitta.node.security.Role.ADMIN));
+                .require(request, caller -> caller.requireEverywhere(io.aitta.security.Role.ADMIN));
     }
 
     /** Checks a new setting, and returns the change. It lasts until the node stops. */

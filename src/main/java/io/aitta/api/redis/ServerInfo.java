@@ -1,7 +1,7 @@
 package io.aitta.api.redis;
 
-import io.aitta.node.security.Role;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
+import io.aitta.security.Role;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Locale;

@@ -4,7 +4,7 @@ import io.aitta.api.Call;
 import io.aitta.api.Routing;
 import io.aitta.api.RoutingTable.TableRoutes;
 import io.aitta.api.ScriptRegistry;
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 import io.aitta.proto.v1.Admin;
 
 /**

@@ -1,6 +1,6 @@
 package io.aitta.api.redis;
 
-import io.aitta.node.metrics.ReplicaMetrics;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.proto.record.v1.Outcome;
 import java.util.Arrays;
 import java.util.LinkedHashMap;

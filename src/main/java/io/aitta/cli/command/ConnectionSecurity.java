@@ -2,7 +2,7 @@ package io.aitta.cli.command;
 
 import io.aitta.cli.text.Text;
 import io.aitta.client.AittaClient;
-import io.aitta.node.config.LocalPaths;
+import io.aitta.config.LocalPaths;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package io.aitta.cli.keys;
 import io.aitta.cli.command.CommandException;
 import io.aitta.cli.text.Text;
 import io.aitta.cli.tools.transfer.RowFormat;
-import io.aitta.node.config.LocalPaths;
+import io.aitta.config.LocalPaths;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;

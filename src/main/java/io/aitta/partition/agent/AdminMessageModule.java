@@ -11,16 +11,16 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
-import io.aitta.orchestrator.reconciler.ReplicaCommand;
-import io.aitta.orchestrator.topology.NodeInfo;
 import io.aitta.proto.record.v1.NodeRecord;
 import io.aitta.proto.v1.TableOptions;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Function;
 
 /**
- * Tells Jackson how to write the types in {@link io.aitta.node.config.CborMessage administrative messages} that are not
+ * Tells Jackson how to write the types in {@link io.aitta.config.CborMessage administrative messages} that are not
  * plain records. application.conf loads it.
  */
 public final class AdminMessageModule extends SimpleModule {

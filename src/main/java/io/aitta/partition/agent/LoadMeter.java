@@ -1,6 +1,6 @@
 package io.aitta.partition.agent;
 
-import io.aitta.node.metrics.SlidingWindow;
+import io.aitta.metrics.SlidingWindow;
 
 /** The reads and writes per second of a node over the last ten seconds, from samples of totals. Not thread-safe. */
 final class LoadMeter {

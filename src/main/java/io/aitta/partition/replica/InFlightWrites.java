@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
 import io.aitta.kv.Operations;
-import io.aitta.node.metrics.ReplicaMetrics;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.ReplicaMetrics;
+import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.partition.replica.Proposer.Evaluated;

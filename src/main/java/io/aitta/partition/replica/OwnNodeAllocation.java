@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.ClusterHealth;
+import io.aitta.health.ClusterHealth;
 import java.util.Map;
 import java.util.Set;
 import org.apache.pekko.actor.ActorRef;

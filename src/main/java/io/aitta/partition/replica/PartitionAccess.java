@@ -9,7 +9,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.WriteStages;
 import io.aitta.proto.record.v1.GetOperation;
 import io.aitta.proto.record.v1.GetOutcome;
 import io.aitta.proto.record.v1.Outcome;

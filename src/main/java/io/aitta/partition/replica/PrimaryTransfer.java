@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.ClusterHealth;
+import io.aitta.health.ClusterHealth;
 import io.aitta.raft.Input;
 import io.aitta.raft.Status;
 import java.time.Duration;

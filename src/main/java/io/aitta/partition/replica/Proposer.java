@@ -8,7 +8,7 @@ import io.aitta.kv.Evaluator;
 import io.aitta.kv.Operations;
 import io.aitta.kv.TimeLimit;
 import io.aitta.kv.WorkMemory;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.proto.v1.ErrorReason;

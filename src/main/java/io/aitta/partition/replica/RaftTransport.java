@@ -4,7 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Round;
-import io.aitta.node.health.HealthMonitor;
+import io.aitta.health.HealthMonitor;
 import io.aitta.partition.transport.MessageBatch;
 import io.aitta.partition.transport.MessageBatch.Envelope;
 import io.aitta.partition.transport.PeerConnections;

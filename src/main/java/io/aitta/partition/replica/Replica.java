@@ -4,7 +4,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
 import io.aitta.kv.WorkMemory;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;

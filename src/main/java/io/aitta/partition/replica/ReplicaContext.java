@@ -2,8 +2,8 @@ package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.node.health.ClusterHealth;
-import io.aitta.node.metrics.ReplicaMetrics;
+import io.aitta.health.ClusterHealth;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.raft.Jitter;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Term;

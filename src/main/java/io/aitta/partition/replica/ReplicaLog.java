@@ -3,8 +3,6 @@ package io.aitta.partition.replica;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.round.Round;
-import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.reconciler.ReplicaCommand;
 import io.aitta.proto.record.v1.Split;
 import io.aitta.raft.BinlogEvent;
 import io.aitta.raft.Effect;
@@ -21,6 +19,8 @@ import io.aitta.storage.journal.BinlogState;
 import io.aitta.storage.journal.EventRow;
 import io.aitta.storage.rocksdb.Corruption;
 import io.aitta.storage.rocksdb.DiskSpace;
+import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -56,7 +56,7 @@ import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
 final class ReplicaLog extends EventSourcedBehavior<ReplicaLog.Command, BinlogEvent, BinlogState> {
     sealed interface Command {}
 
-    /** The result of {@link io.aitta.node.health.ClusterHealth#isConnected} may have changed for the node. */
+    /** The result of {@link io.aitta.health.ClusterHealth#isConnected} may have changed for the node. */
     record Reachability(NodeId node) implements Command {}
 
     /** A data connection to the node has ended. That is the first sign of its death, well before {@link Reachability}. */

@@ -1,8 +1,8 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.SizeLimits;
-import io.aitta.node.config.ConfigSection;
-import io.aitta.node.config.Settings;
+import io.aitta.config.ConfigSection;
+import io.aitta.config.Settings;
 import io.aitta.partition.replica.ReplicaContext.ReplicaLimits;
 import io.aitta.raft.RaftConfig;
 import io.aitta.storage.rocksdb.StoreSizing;
@@ -20,7 +20,7 @@ public record ReplicaSettings(
     private static final int MIB = 1 << 20;
 
     /**
-     * @throws io.aitta.node.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
     public static ReplicaSettings read(Settings settings) {

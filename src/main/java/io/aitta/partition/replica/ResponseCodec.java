@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.kv.SlotRanges;
 import io.aitta.kv.Value;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;

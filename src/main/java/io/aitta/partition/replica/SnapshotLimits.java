@@ -1,6 +1,6 @@
 package io.aitta.partition.replica;
 
-import io.aitta.node.config.Settings;
+import io.aitta.config.Settings;
 import java.time.Duration;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -41,7 +41,7 @@ public final class SnapshotLimits {
         this.comparing = new Pace(bytesPerSecond);
     }
 
-    /** @throws io.aitta.node.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
+    /** @throws io.aitta.config.ConfigException if a setting is wrong; the message has its key and the allowed values */
     public static SnapshotLimits read(Settings settings) {
         var section = settings.section("aitta.replica");
         int bytesPerSecond = section.bytes("snapshot-bandwidth", 0, Integer.MAX_VALUE);

@@ -3,7 +3,7 @@ package io.aitta.partition.replica;
 import com.google.protobuf.UnsafeByteOperations;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.node.health.ClusterHealth;
+import io.aitta.health.ClusterHealth;
 import io.aitta.partition.replica.SnapshotServer.Reply;
 import io.aitta.partition.transport.DataTransport;
 import io.aitta.proto.record.v1.DataMessage;

@@ -1,7 +1,7 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.Fault;
+import io.aitta.health.Fault;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.List;

@@ -2,10 +2,10 @@ package io.aitta.partition.routing;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.health.Fault;
 import io.aitta.kv.Selection;
 import io.aitta.kv.WorkMemory;
 import io.aitta.kv.WrongPartition;
-import io.aitta.node.health.Fault;
 import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.PartitionAccess;

@@ -1,11 +1,11 @@
 package io.aitta.partition.transport;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.HealthMonitor;
-import io.aitta.node.security.NodeTls;
+import io.aitta.health.HealthMonitor;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.proto.record.v1.PeerGreeting;
 import io.aitta.proto.record.v1.PeerGreeting.Channel;
+import io.aitta.security.NodeTls;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;

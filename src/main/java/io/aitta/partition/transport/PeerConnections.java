@@ -2,13 +2,13 @@ package io.aitta.partition.transport;
 
 import com.google.common.primitives.Ints;
 import io.aitta.common.NodeId;
-import io.aitta.node.health.HealthMonitor;
-import io.aitta.node.health.Heartbeat;
-import io.aitta.node.security.NodeTls;
-import io.aitta.orchestrator.topology.Topology;
+import io.aitta.health.HealthMonitor;
+import io.aitta.health.Heartbeat;
 import io.aitta.partition.transport.PeerFrames.Type;
 import io.aitta.proto.record.v1.DataMessage;
 import io.aitta.proto.record.v1.PeerGreeting;
+import io.aitta.security.NodeTls;
+import io.aitta.topology.Topology;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;

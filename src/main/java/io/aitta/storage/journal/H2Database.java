@@ -1,7 +1,7 @@
 package io.aitta.storage.journal;
 
 import com.google.common.base.Throwables;
-import io.aitta.node.config.DurableFile;
+import io.aitta.config.DurableFile;
 import io.aitta.storage.rocksdb.CorruptDataException;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.EOFException;

@@ -1,7 +1,7 @@
 package io.aitta.storage.journal;
 
 import com.google.common.base.Throwables;
-import io.aitta.node.config.DataDirectory;
+import io.aitta.config.DataDirectory;
 import java.nio.file.Path;
 
 /**

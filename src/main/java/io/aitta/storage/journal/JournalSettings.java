@@ -1,8 +1,8 @@
 package io.aitta.storage.journal;
 
 import com.typesafe.config.Config;
-import io.aitta.node.config.ConfigSection;
-import io.aitta.node.config.LocalPaths;
+import io.aitta.config.ConfigSection;
+import io.aitta.config.LocalPaths;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -33,7 +33,7 @@ record JournalSettings(
     }
 
     /**
-     * @throws io.aitta.node.config.ConfigException if a setting is invalid; the message names its key and the allowed
+     * @throws io.aitta.config.ConfigException if a setting is invalid; the message names its key and the allowed
      *     values
      */
     static JournalSettings from(Config root) {

@@ -4,8 +4,8 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import com.google.common.io.Closer;
-import io.aitta.node.config.DataDirectory;
-import io.aitta.node.config.DurableFile;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.DurableFile;
 import io.aitta.storage.rocksdb.CorruptDataException;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;

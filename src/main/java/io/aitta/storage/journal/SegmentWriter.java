@@ -2,7 +2,7 @@ package io.aitta.storage.journal;
 
 import io.aitta.common.SizeLimits;
 import io.aitta.common.round.Round;
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.util.ArrayList;

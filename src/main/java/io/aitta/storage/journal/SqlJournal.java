@@ -3,7 +3,7 @@ package io.aitta.storage.journal;
 import com.google.common.collect.ConcurrentHashMultiset;
 import com.google.common.collect.Multiset;
 import com.google.common.util.concurrent.Uninterruptibles;
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.sql.Connection;
 import java.sql.SQLException;

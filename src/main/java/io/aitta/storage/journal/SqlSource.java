@@ -2,7 +2,7 @@ package io.aitta.storage.journal;
 
 import com.google.common.reflect.Reflection;
 import com.google.common.util.concurrent.Uninterruptibles;
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;

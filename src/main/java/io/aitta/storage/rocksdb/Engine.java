@@ -1,9 +1,9 @@
 package io.aitta.storage.rocksdb;
 
+import io.aitta.config.DataDirectory;
+import io.aitta.config.FileDescriptorLimit;
+import io.aitta.config.RocksDbLibrary;
 import io.aitta.kv.RowLayout;
-import io.aitta.node.config.DataDirectory;
-import io.aitta.node.config.FileDescriptorLimit;
-import io.aitta.node.config.RocksDbLibrary;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,13 +2,13 @@ package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.node.health.FakeHealth;
-import io.aitta.node.metrics.NodeStatistics;
-import io.aitta.node.metrics.SlowRequest;
-import io.aitta.orchestrator.reconciler.PartitionReport;
-import io.aitta.orchestrator.reconciler.ReplicaCommand;
+import io.aitta.health.FakeHealth;
+import io.aitta.metrics.NodeStatistics;
+import io.aitta.metrics.SlowRequest;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.replica.Declined;
+import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.reconciler.ReplicaCommand;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -3,9 +3,9 @@ package io.aitta.api.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.node.health.ClusterHealth.NodeState;
-import io.aitta.orchestrator.singleton.TestViews;
-import io.aitta.orchestrator.singleton.TopologyView;
+import io.aitta.health.ClusterHealth.NodeState;
+import io.aitta.orchestrator.TestViews;
+import io.aitta.orchestrator.TopologyView;
 import io.aitta.partition.agent.NodeAgents;
 import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.replica.PartitionAccess;

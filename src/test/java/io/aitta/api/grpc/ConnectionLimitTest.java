@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
-import io.aitta.node.config.GrpcSettings;
+import io.aitta.config.GrpcSettings;
 import io.grpc.ManagedChannel;
 import io.grpc.Status.Code;
 import io.grpc.StatusRuntimeException;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.GetOutcome;

@@ -2,11 +2,11 @@ package io.aitta.api.grpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.node.security.AuditLog;
-import io.aitta.node.security.Authorizer;
-import io.aitta.node.security.PortSecurity;
-import io.aitta.node.security.Quotas;
-import io.aitta.node.security.TestCa;
+import io.aitta.security.AuditLog;
+import io.aitta.security.Authorizer;
+import io.aitta.security.PortSecurity;
+import io.aitta.security.Quotas;
+import io.aitta.security.TestCa;
 import io.grpc.ChannelCredentials;
 import io.grpc.TlsChannelCredentials;
 import java.io.IOException;

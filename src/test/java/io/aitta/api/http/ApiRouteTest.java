@@ -3,7 +3,7 @@ package io.aitta.api.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.node.config.SettingsReport;
+import io.aitta.config.SettingsReport;
 import io.aitta.proto.v1.AdminProto;
 import io.aitta.proto.v1.GetConfigRequest;
 import java.util.List;

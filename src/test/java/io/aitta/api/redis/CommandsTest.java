@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.api.FakeTopology;
 import io.aitta.kv.redis.RedisException;
-import io.aitta.node.security.PortSecurity;
+import io.aitta.security.PortSecurity;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -6,7 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.api.Eventually;
 import io.aitta.api.OpenServer;
 import io.aitta.common.PartitionId;
-import io.aitta.node.config.LimitSettings;
+import io.aitta.config.LimitSettings;
 import io.aitta.proto.v1.KvGrpc;
 import io.aitta.proto.v1.WatchRequest;
 import io.aitta.proto.v1.WatchResponse;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.aitta.cli.Shell;
-import io.aitta.node.security.TokenAuthorizer;
-import io.aitta.node.security.TokenFile;
+import io.aitta.security.TokenAuthorizer;
+import io.aitta.security.TokenFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

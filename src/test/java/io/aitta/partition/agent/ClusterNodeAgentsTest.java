@@ -4,7 +4,7 @@ import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.node.health.FakeHealth;
+import io.aitta.health.FakeHealth;
 import io.aitta.partition.agent.NodeAgents.NodeReport;
 import io.aitta.partition.agent.NodeAgents.ReplicaReport;
 import io.aitta.partition.transport.NodeRpcClient;

@@ -5,10 +5,10 @@ import static io.aitta.partition.replica.Statuses.N1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import io.aitta.health.FakeHealth;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Operations;
 import io.aitta.kv.Selection;
-import io.aitta.node.health.FakeHealth;
 import io.aitta.partition.replica.PartitionAccess.CountReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;

@@ -4,7 +4,7 @@ import static io.aitta.partition.replica.FakeStore.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.node.metrics.ReplicaMetrics;
+import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
 import io.aitta.proto.record.v1.Outcome;

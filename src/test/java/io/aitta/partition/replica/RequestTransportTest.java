@@ -15,7 +15,7 @@ import io.aitta.common.SlotRange;
 import io.aitta.kv.KeySpan;
 import io.aitta.kv.Selection;
 import io.aitta.kv.Value;
-import io.aitta.node.metrics.WriteStages;
+import io.aitta.metrics.WriteStages;
 import io.aitta.partition.replica.PartitionAccess.BulkReply;
 import io.aitta.partition.replica.PartitionAccess.ChangesReply;
 import io.aitta.partition.replica.PartitionAccess.CountReply;

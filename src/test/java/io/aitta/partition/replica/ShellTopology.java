@@ -1,9 +1,9 @@
 package io.aitta.partition.replica;
 
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Primary;
-import io.aitta.orchestrator.topology.TestSplits;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Primary;
+import io.aitta.topology.TestSplits;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

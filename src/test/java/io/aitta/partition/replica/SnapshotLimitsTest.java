@@ -3,8 +3,8 @@ package io.aitta.partition.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.aitta.node.config.ConfigException;
-import io.aitta.node.config.TestSettings;
+import io.aitta.config.ConfigException;
+import io.aitta.config.TestSettings;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 

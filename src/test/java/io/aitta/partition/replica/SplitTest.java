@@ -4,13 +4,13 @@ import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
-import io.aitta.orchestrator.topology.PartitionInfo;
-import io.aitta.orchestrator.topology.Primary;
-import io.aitta.orchestrator.topology.TestSplits;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.raft.Input;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Term;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Primary;
+import io.aitta.topology.TestSplits;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;

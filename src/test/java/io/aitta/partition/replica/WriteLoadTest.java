@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.aitta.kv.Operations;
-import io.aitta.orchestrator.reconciler.PartitionUsage;
+import io.aitta.topology.reconciler.PartitionUsage;
 import java.util.List;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;

@@ -2,7 +2,7 @@ package io.aitta.partition.watch;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.node.health.FakeHealth;
+import io.aitta.health.FakeHealth;
 import io.aitta.partition.replica.FakeReplicas;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;

@@ -3,7 +3,7 @@ package io.aitta.storage.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.nio.file.Path;
 import java.util.HashMap;

@@ -5,7 +5,7 @@ import com.google.common.base.Suppliers;
 import com.google.common.reflect.Reflection;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;

@@ -2,7 +2,7 @@ package io.aitta.storage.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.aitta.node.metrics.JournalMetrics;
+import io.aitta.metrics.JournalMetrics;
 import io.aitta.storage.rocksdb.Corruption;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package io.aitta.cli.tools.backup;
 
 import io.aitta.cli.tools.backup.Manifest.PartitionFile;
-import io.aitta.node.config.DurableFile;
+import io.aitta.config.DurableFile;
 import io.aitta.proto.v1.BackupBegin;
 import io.aitta.proto.v1.BackupEnd;
 import io.aitta.proto.v1.BackupRecord;

@@ -2,9 +2,9 @@ package io.aitta.cli.tools.backup;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
-import io.aitta.node.config.FileLocks;
-import io.aitta.node.config.ResourceUnavailableException;
-import io.aitta.node.config.RocksDbLibrary;
+import io.aitta.config.FileLocks;
+import io.aitta.config.ResourceUnavailableException;
+import io.aitta.config.RocksDbLibrary;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.aitta.cli.tools.inspect;
 
-import io.aitta.node.config.FileLocks;
+import io.aitta.config.FileLocks;
 import io.aitta.storage.journal.OfflineBinlog;
 import io.aitta.storage.rocksdb.OfflineStore;
 import java.io.IOException;

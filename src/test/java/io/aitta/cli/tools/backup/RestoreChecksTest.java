@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import io.aitta.client.AittaClient;
 import io.aitta.client.transport.GrpcProxy;
-import io.aitta.node.config.FileLocks;
+import io.aitta.config.FileLocks;
 import io.aitta.proto.v1.CreateTableRequest;
 import io.aitta.proto.v1.SetRequest;
 import io.aitta.proto.v1.TableOptions;

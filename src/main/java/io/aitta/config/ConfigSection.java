@@ -1,0 +1,112 @@
+package io.aitta.config;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigOrigin;
+import com.typesafe.config.ConfigValue;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+
+/**
+ * Reads the keys of one section, such as {@code aitta.grpc}, with their types and ranges. If a value is invalid, it
+ * throws a {@link ConfigException} that says where the value was set and what is allowed. Immutable.
+ */
+public final class ConfigSection {
+    private final Config root;
+    private final String path;
+
+    private ConfigSection(Config root, String path) {
+        this.root = root;
+        this.path = path;
+    }
+
+    /** @param root resolved, and holding all keys of the section (reference.conf gives the defaults) */
+    public static ConfigSection of(Config root, String path) {
+        return new ConfigSection(root, path);
+    }
+
+    public String string(String key) {
+        return read(key, "text", root::getString);
+    }
+
+    public boolean flag(String key) {
+        return read(key, "true or false", root::getBoolean);
+    }
+
+    public int integer(String key, int min, int max) {
+        String right = String.format(Locale.ROOT, "a whole number from %,d to %,d", min, max);
+        return between((long) min, (long) max, key, right, root::getLong).intValue();
+    }
+
+    public double number(String key, double min, double max) {
+        String right = "a number from " + min + " to " + max;
+        return between(min, max, key, right, root::getDouble);
+    }
+
+    /** A size such as {@code 512 KiB}. */
+    public int bytes(String key, int min, int max) {
+        return (int) longBytes(key, min, max);
+    }
+
+    /** A size that may exceed 2 GiB. */
+    public long longBytes(String key, long min, long max) {
+        String right = String.format(Locale.ROOT, "a size from %,d to %,d bytes, such as \"512 KiB\"", min, max);
+        return between(min, max, key, right, root::getBytes);
+    }
+
+    /** A duration such as {@code 5 s}. */
+    public Duration duration(String key, Duration min, Duration max) {
+        String right = "a time from " + spell(min) + " to " + spell(max) + ", such as \"" + spell(max) + "\"";
+        return between(min, max, key, right, root::getDuration);
+    }
+
+    public List<String> strings(String key) {
+        return read(key, "a list of strings, such as [\"a\", \"b\"]", root::getStringList);
+    }
+
+    /**
+     * Throws unless {@code holds}, naming the key and the expected value. Use it for constraints that span several
+     * settings.
+     */
+    public void require(boolean holds, String key, String right) {
+        if (!holds) {
+            throw new ConfigException(describe(key) + ": must be " + right);
+        }
+    }
+
+    private <T extends Comparable<T>> T between(T min, T max, String key, String right, Function<String, T> reader) {
+        T value = read(key, right, reader);
+        require(value.compareTo(min) >= 0 && value.compareTo(max) <= 0, key, right);
+        return value;
+    }
+
+    private <T> T read(String key, String right, Function<String, T> reader) {
+        try {
+            return reader.apply(path + "." + key);
+        } catch (com.typesafe.config.ConfigException failure) {
+            throw new ConfigException(describe(key) + ": must be " + right, failure);
+        }
+    }
+
+    private String describe(String key) {
+        String full = path + "." + key;
+        if (!root.hasPath(full)) {
+            return full + " is not set";
+        }
+        ConfigValue value = root.getValue(full);
+        return full + " = " + value.unwrapped() + " (" + where(value.origin()) + ")";
+    }
+
+    /** Where a value was set: FILE:LINE if known, otherwise a description of its origin. */
+    static String where(ConfigOrigin origin) {
+        if (origin.filename() != null) {
+            return origin.filename() + ":" + origin.lineNumber();
+        }
+        return origin.description();
+    }
+
+    private static String spell(Duration duration) {
+        return duration.toMillis() % 1000 == 0 ? duration.toSeconds() + " s" : duration.toMillis() + " ms";
+    }
+}

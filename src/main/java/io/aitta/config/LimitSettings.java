@@ -1,0 +1,93 @@
+package io.aitta.config;
+
+import io.aitta.common.SizeLimits;
+
+/**
+ * The limits for a single request, and for all requests of a node together; the section {@code aitta.limits}.
+ * reference.conf describes each limit, and the error when it is exceeded.
+ *
+ * @param valueBytes the largest value, element or published message
+ * @param requestBytes the largest request, change or reply
+ * @param memoryBytes the memory budget for all clients; 0: a quarter of the heap
+ */
+public record LimitSettings(
+        int keyBytes,
+        int valueBytes,
+        int keysPerRequest,
+        int requestBytes,
+        int inFlightRequests,
+        long memoryBytes,
+        int watchStreams,
+        int pipelineStreams,
+        int pipelineCalls) {
+    /** A sorted set stores a member twice, and a hash field may have a name and a value of maximum size. */
+    private static final int VALUES_PER_REQUEST = 4;
+
+    /** A primary has up to eight copies of a write, and is also a secondary of other partitions. */
+    private static final int REQUESTS_PER_HEAP = 16;
+
+    /** A database makes further copies. */
+    private static final int REQUESTS_PER_HEAP_WITH_SQL = 64;
+
+    private static final int REQUESTS_PER_BUDGET = 4;
+
+    /** Whether a request may be smaller than by default. */
+    public boolean isLowered() {
+        return requestBytes < SizeLimits.DEFAULT_REQUEST;
+    }
+
+    /** @throws ConfigException if this process has too little heap for {@link #requestBytes} */
+    public void requireHeap() {
+        long needed = (long) REQUESTS_PER_HEAP * requestBytes;
+        if (needed > heapBytes()) {
+            throw new ConfigException(
+                    "aitta.limits.request-bytes = " + requestBytes + " needs a heap of " + (needed >> 20)
+                            + " MiB, and this process has " + (heapBytes() >> 20)
+                            + " MiB. Raise -Xmx, or lower that setting and"
+                            + " aitta.limits.value-bytes");
+        }
+    }
+
+    /** At least what {@code -Xmx} says: some collectors do not report their survivor space. */
+    private static long heapBytes() {
+        long reported = Math.min(Runtime.getRuntime().maxMemory(), 1L << 40);
+        return reported + reported / 8;
+    }
+
+    static LimitSettings read(ConfigSection section, boolean hasSqlJournal) {
+        long memory = section.longBytes("memory", 0, 1L << 40);
+        int value = size(section, "value-bytes", SizeLimits.MAX_REQUEST / VALUES_PER_REQUEST);
+        int request = size(section, "request-bytes", SizeLimits.MAX_REQUEST);
+        if (request == 0) {
+            long fitting = Math.min(
+                    heapBytes() / (hasSqlJournal ? REQUESTS_PER_HEAP_WITH_SQL : REQUESTS_PER_HEAP),
+                    memory == 0 ? Long.MAX_VALUE : memory / REQUESTS_PER_BUDGET);
+            request = Math.max(VALUES_PER_REQUEST * value, (int)
+                    Long.highestOneBit(Math.min(fitting, SizeLimits.DEFAULT_REQUEST)));
+        }
+        var limits = new LimitSettings(
+                section.bytes("key-bytes", 1, 32 << 10),
+                value > 0 ? value : Math.min(request, SizeLimits.DEFAULT_REQUEST) / VALUES_PER_REQUEST,
+                section.integer("keys-per-request", 1, 1_000_000),
+                request,
+                section.integer("in-flight-requests", 1, 1_000_000),
+                memory,
+                section.integer("watch-streams", 0, 1_000_000),
+                section.integer("pipeline-streams", 0, 1_000_000),
+                section.integer("pipeline-calls", 1, 1_000_000));
+        section.require(
+                request >= VALUES_PER_REQUEST * Math.max(limits.keyBytes, limits.valueBytes),
+                "request-bytes",
+                "auto, or at least four times key-bytes and four times value-bytes");
+        section.require(
+                memory == 0 || memory >= 2L * limits.valueBytes,
+                "memory",
+                "0, or at least twice aitta.limits.value-bytes (" + limits.valueBytes + ")");
+        return limits;
+    }
+
+    /** 0 for {@code auto}. */
+    private static int size(ConfigSection section, String key, int max) {
+        return section.string(key).equals("auto") ? 0 : section.bytes(key, 1, max);
+    }
+}

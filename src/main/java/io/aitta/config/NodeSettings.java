@@ -1,0 +1,114 @@
+package io.aitta.config;
+
+import io.aitta.common.HostPort;
+import io.aitta.common.NodeId;
+import io.aitta.topology.NodeInfo;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+
+/**
+ * The identity and location of this node; the section {@code aitta.node}.
+ *
+ * @param id absent: the id in the data directory, or a new one
+ * @param dataDir the directory for all data of the node
+ * @param host the address that the node binds to, and by which others reach it
+ * @param clusterPort the port for cluster membership and requests between nodes; 0 means any free port
+ * @param replicationPort the port for messages between replicas; 0 means any free port
+ * @param seeds HOST:PORT of cluster ports; empty: this node bootstraps a cluster, or waits to be joined
+ * @param relocated whether the node may start at a new address without a node that it remembers among its seeds
+ * @param waitForPeers how long a restarted minority waits for nodes that may be running
+ * @param zone the node's location; the replicas of a partition are spread over zones
+ * @param weight the node's share of the replicas, compared with other nodes; 0 for none
+ */
+public record NodeSettings(
+        Optional<NodeId> id,
+        Path dataDir,
+        String host,
+        int clusterPort,
+        int replicationPort,
+        List<String> seeds,
+        boolean relocated,
+        Duration waitForPeers,
+        String zone,
+        int weight) {
+    private static final Pattern ZONE = Pattern.compile("[A-Za-z0-9._-]{1,64}");
+
+    static NodeSettings read(ConfigSection section) {
+        return new NodeSettings(
+                id(section),
+                dataDir(section),
+                host(section),
+                section.integer("cluster-port", 0, 65_535),
+                section.integer("replication-port", 0, 65_535),
+                seeds(section),
+                section.flag("relocated"),
+                section.duration("wait-for-peers", Duration.ofSeconds(1), Duration.ofHours(1)),
+                zone(section),
+                section.integer("weight", 0, NodeInfo.MAX_WEIGHT));
+    }
+
+    private static Optional<NodeId> id(ConfigSection section) {
+        String id = section.string("id");
+        try {
+            return id.isEmpty() ? Optional.empty() : Optional.of(new NodeId(id));
+        } catch (IllegalArgumentException illegal) {
+            throw new ConfigException(illegal.getMessage(), illegal);
+        }
+    }
+
+    private static Path dataDir(ConfigSection section) {
+        String directory = section.string("data-dir");
+        section.require(!directory.isBlank(), "data-dir", "the name of a directory");
+        return LocalPaths.of(directory);
+    }
+
+    private static String host(ConfigSection section) {
+        String written = section.string("host");
+        boolean inBrackets = written.startsWith("[") && written.endsWith("]");
+        String host = inBrackets ? written.substring(1, written.length() - 1) : written;
+        boolean names = isHostAndPort(HostPort.of(host, 1)) && !host.equals("0.0.0.0") && !host.equals("::");
+        section.require(
+                names,
+                "host",
+                "a name or address by which other nodes and clients reach this one; a name has letters, digits, '-' and"
+                        + " '.'");
+        return host;
+    }
+
+    private static List<String> seeds(ConfigSection section) {
+        var seeds = new ArrayList<String>();
+        for (String seed : section.strings("seeds")) {
+            section.require(
+                    isHostAndPort(seed),
+                    "seeds",
+                    "HOST:PORT of other nodes' cluster ports, such as 10.0.0.1:7401 or [fd00::1]:7401");
+            seeds.add(seed);
+        }
+        return List.copyOf(seeds);
+    }
+
+    /** Other nodes and clients parse addresses by the same rules. */
+    private static boolean isHostAndPort(String text) {
+        try {
+            var address = new URI("aitta://" + text);
+            return address.getHost() != null
+                    && address.getPort() >= 1
+                    && address.getPort() <= 65_535
+                    && text.equals(address.getHost() + ":" + address.getPort());
+        } catch (URISyntaxException e) {
+            return false;
+        }
+    }
+
+    private static String zone(ConfigSection section) {
+        String zone = section.string("zone");
+        section.require(ZONE.matcher(zone).matches(), "zone", "1 to 64 letters, digits, '-', '_' and '.'");
+        return zone;
+    }
+}

@@ -1,0 +1,93 @@
+package io.aitta.config;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.stream.Collectors;
+import org.rocksdb.NativeLibraryLoader;
+import org.rocksdb.RocksDB;
+
+/**
+ * Loads RocksDB's native library. By default, RocksDB unpacks it into a file of 15 MB in the temporary directory, and
+ * removes the file when the process exits. So every node that is killed leaves a file behind. If programs may not run
+ * from that directory (noexec), loading fails. This class removes the file as soon as the library is loaded, if the
+ * system allows that, otherwise when the process exits.
+ */
+public final class RocksDbLibrary {
+    private static boolean loaded;
+
+    private RocksDbLibrary() {}
+
+    /** Unpacks the library into the temporary directory, for programs that may not write anywhere else. */
+    public static void load() {
+        load(temporary());
+    }
+
+    /**
+     * Must be called before any RocksDB class is used. Idempotent; thread-safe.
+     *
+     * @param directory where the library is unpacked; if it cannot be loaded from there, the temporary directory is
+     *     tried
+     * @throws ResourceUnavailableException if it can be loaded from neither
+     */
+    public static synchronized void load(Path directory) {
+        if (loaded) {
+            return;
+        }
+        var failures = new LinkedHashMap<Path, Throwable>();
+        for (Path place : new LinkedHashSet<>(List.of(directory, temporary()))) {
+            try {
+                unpackAndLoad(place);
+                loaded = true;
+                return;
+            } catch (IOException | LinkageError failure) {
+                failures.put(place, failure);
+            }
+        }
+        throw new ResourceUnavailableException(
+                "RocksDB's library cannot be loaded from "
+                        + failures.entrySet().stream()
+                                .map(failed -> failed.getKey() + " (" + reason(failed.getValue()) + ")")
+                                .collect(Collectors.joining(" or from "))
+                        + "; it needs a directory that can be written to and from which programs may run: a file system"
+                        + " that is not mounted noexec",
+                failures.get(directory));
+    }
+
+    /** The failure message, without the library path that the JVM prepends twice. */
+    private static String reason(Throwable failure) {
+        String message = String.valueOf(failure.getMessage());
+        return message.substring(message.lastIndexOf(": ") + 1).strip();
+    }
+
+    private static Path temporary() {
+        return Path.of(System.getProperty("java.io.tmpdir"));
+    }
+
+    private static void unpackAndLoad(Path place) throws IOException {
+        Path directory = Files.createTempDirectory(place, "aitta-rocksdb-");
+        try {
+            NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
+            RocksDB.loadLibrary();
+        } finally {
+            removeIfPossible(directory);
+        }
+    }
+
+    private static void removeIfPossible(Path directory) throws IOException {
+        try (var files = Files.newDirectoryStream(directory)) {
+            for (Path file : files) {
+                if (!file.toFile().delete()) {
+                    // This OS cannot delete files that are in use.
+                    directory.toFile().deleteOnExit();
+                    file.toFile().deleteOnExit();
+                    return;
+                }
+            }
+        }
+        Files.delete(directory);
+    }
+}

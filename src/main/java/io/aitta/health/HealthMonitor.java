@@ -1,0 +1,331 @@
+package io.aitta.health;
+
+import io.aitta.common.NodeId;
+import io.aitta.health.Evidence.Peer;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Computes the {@link ClusterHealth} of a node from three sources of raw observations: heartbeats on the replication
+ * connections, the membership of Pekko Cluster ({@link ClusterEventListener}), and the local disks. {@link Evidence} has the
+ * rules.
+ *
+ * <p>Each node diagnoses its own faults and announces them in its heartbeats, so all nodes that hear it agree.
+ *
+ * <p>Thread-safe. Readers never block. Listeners run on the thread that reported the change.
+ */
+public final class HealthMonitor implements ClusterHealth {
+    private static final Logger log = LoggerFactory.getLogger(HealthMonitor.class);
+
+    /**
+     * Nodes learn of failures and membership changes at different times, so a network fault is reported only after it
+     * has lasted this long.
+     */
+    private static final long SETTLE_NANOS = Duration.ofMillis(1_500).toNanos();
+
+    /** The interval at which Pekko's connections are reopened to a node that responds only on its replication port. */
+    private static final long RECONNECT_NANOS = Duration.ofSeconds(5).toNanos();
+
+    /**
+     * The state of the local disks. The functions must not block.
+     *
+     * @param fault a disk that does not respond
+     * @param fsyncMillis see {@link FsyncProbe#millis()}
+     * @param slowFsync a disk whose fsync is faster is never considered slow
+     */
+    public record Disks(Supplier<Optional<Fault>> fault, IntSupplier fsyncMillis, Duration slowFsync) {}
+
+    private record Verdict(
+            NodeState state, boolean isConnected, boolean isHeard, Optional<Fault> fault, Optional<String> address) {
+        static final Verdict UNKNOWN = new Verdict(NodeState.DOWN, false, false, Optional.empty(), Optional.empty());
+    }
+
+    private record View(List<Member> members, Evidence evidence, Map<NodeId, Verdict> verdicts) {}
+
+    private final NodeId self;
+    private final long process;
+    private final Disks disks;
+    private final Consumer<String> reconnect;
+    private final LongSupplier nanos;
+    private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+    private final List<Consumer<NodeId>> nodeListeners = new CopyOnWriteArrayList<>();
+    private final Set<NodeId> refusing = ConcurrentHashMap.newKeySet();
+
+    // Guarded by this.
+    private final Map<NodeId, Peer> peers = new HashMap<>();
+    private final Map<NodeId, Long> suspectedSince = new HashMap<>();
+    private final Map<NodeId, Long> reconnectAt = new HashMap<>();
+    private Optional<Fault> reported = Optional.empty();
+
+    private volatile View view;
+
+    /**
+     * @param process see {@link Member#process}
+     * @param reconnect reopens Pekko's connections to an actor system's address; must not block
+     * @param nanos a monotonic clock
+     */
+    public HealthMonitor(NodeId self, long process, Disks disks, Consumer<String> reconnect, LongSupplier nanos) {
+        this.self = self;
+        this.process = process;
+        this.disks = disks;
+        this.reconnect = reconnect;
+        this.nanos = nanos;
+        view = new View(List.of(), new Evidence(self, process, List.of(), Map.of()), Map.of());
+    }
+
+    // ---- the view -----------------------------------------------------------------------------------------------
+
+    @Override
+    public Collection<Member> members() {
+        return view.members();
+    }
+
+    @Override
+    public NodeState of(NodeId node) {
+        return verdict(node).state();
+    }
+
+    @Override
+    public Optional<Fault> faultOf(NodeId node) {
+        return verdict(node).fault();
+    }
+
+    @Override
+    public boolean isConnected(NodeId node) {
+        return verdict(node).isConnected();
+    }
+
+    @Override
+    public Optional<String> addressOf(NodeId node) {
+        return verdict(node).address();
+    }
+
+    private Verdict verdict(NodeId node) {
+        return view.verdicts().getOrDefault(node, Verdict.UNKNOWN);
+    }
+
+    @Override
+    public AutoCloseable subscribe(Runnable listener) {
+        listeners.add(listener);
+        return () -> listeners.remove(listener);
+    }
+
+    /** @param listener called with each node whose health has changed; must not block */
+    public void onNodeChanged(Consumer<NodeId> listener) {
+        nodeListeners.add(listener);
+    }
+
+    public NodeId self() {
+        return self;
+    }
+
+    /** See {@link Member#process}. */
+    public long process() {
+        return process;
+    }
+
+    /** This node, the members, and the nodes that send heartbeats. */
+    public Set<NodeId> nodes() {
+        return view.verdicts().keySet();
+    }
+
+    /** The preferred member for a node id, since several may share it. */
+    public Optional<Member> memberOf(NodeId node) {
+        return view.evidence().member(node);
+    }
+
+    /** The id of the peer process that has working replication connections, whether or not it is a member. */
+    public OptionalLong linkedProcess(NodeId node) {
+        var evidence = view.evidence();
+        return evidence.isLinked(node)
+                ? OptionalLong.of(evidence.peer(node).orElseThrow().process())
+                : OptionalLong.empty();
+    }
+
+    /**
+     * Whether a process has evidently exited: its machine refuses connections to it, or another process has taken its
+     * place.
+     */
+    public boolean hasExited(NodeId node, long itsProcess) {
+        return view.evidence()
+                .peer(node)
+                .map(peer -> peer.process() != itsProcess)
+                .orElseGet(() -> refusing.contains(node));
+    }
+
+    /** The next heartbeat for a node. */
+    public Heartbeat heartbeatFor(NodeId node) {
+        var now = view;
+        return new Heartbeat(
+                now.evidence().peer(node).isPresent(),
+                now.evidence().isFullMember(),
+                now.evidence().excludes(node),
+                now.evidence().reachable(),
+                faultOf(self),
+                disks.fsyncMillis().getAsInt());
+    }
+
+    // ---- the sources --------------------------------------------------------------------------------------------
+
+    public synchronized void membersChanged(List<Member> members) {
+        evaluate(List.copyOf(members));
+    }
+
+    public synchronized void heard(NodeId node, long itsProcess, Heartbeat heartbeat) {
+        var peer = new Peer(itsProcess, heartbeat);
+        if (!peer.equals(peers.put(node, peer))) {
+            evaluate(view.members());
+        }
+    }
+
+    /** The connection from a node has closed or timed out. */
+    public synchronized void lost(NodeId node) {
+        if (peers.remove(node) != null) {
+            evaluate(view.members());
+        }
+    }
+
+    /** @param isRefused whether the last attempt to connect to the node reached its machine, but not the node */
+    public void dialed(NodeId node, boolean isRefused) {
+        if (isRefused) {
+            refusing.add(node);
+        } else {
+            refusing.remove(node);
+        }
+    }
+
+    /** Reports a fault of this node that lasts until it restarts. A later report replaces it. */
+    public synchronized void report(Fault fault) {
+
+        reported = Optional.of(fault);
+        evaluate(view.members());
+    }
+
+    /** Re-evaluates timeouts and disk state. Call it several times a second, and when a disk hangs or recovers. */
+    public synchronized void tick() {
+        evaluate(view.members());
+    }
+
+    // ---- the evaluation -----------------------------------------------------------------------------------------
+
+    private void evaluate(List<Member> members) {
+        long now = nanos.getAsLong();
+        var before = view;
+        var evidence = new Evidence(self, process, members, peers);
+        var suspected = new HashMap<>(evidence.isolated());
+        evidence.removal().ifPresent(removal -> suspected.put(self, removal));
+        var networkFaults = lasting(suspected, now);
+        var verdicts = new HashMap<NodeId, Verdict>();
+        for (var node : evidence.nodes()) {
+            verdicts.put(node, judge(node, evidence, Optional.ofNullable(networkFaults.get(node))));
+        }
+        reconnectWhereStuck(before.evidence(), evidence, now);
+        view = new View(members, evidence, Map.copyOf(verdicts));
+
+        var changed = new HashSet<>(verdicts.keySet());
+        changed.addAll(before.verdicts().keySet());
+        changed.removeIf(node -> Objects.equals(before.verdicts().get(node), verdicts.get(node)));
+        for (var node : changed) {
+            logChange(node, before.verdicts().getOrDefault(node, Verdict.UNKNOWN), verdict(node));
+            nodeListeners.forEach(listener -> call(() -> listener.accept(node)));
+        }
+        if (!changed.isEmpty() || !members.equals(before.members())) {
+            listeners.forEach(HealthMonitor::call);
+        }
+    }
+
+    private Map<NodeId, Fault> lasting(Map<NodeId, Fault> suspected, long now) {
+        suspectedSince.keySet().retainAll(suspected.keySet());
+        var lasting = new HashMap<>(suspected);
+        lasting.keySet().removeIf(node -> now - suspectedSince.computeIfAbsent(node, first -> now) < SETTLE_NANOS);
+        return lasting;
+    }
+
+    private Verdict judge(NodeId node, Evidence evidence, Optional<Fault> networkFault) {
+        Optional<Fault> fault;
+        if (node.equals(self)) {
+            fault = disks.fault()
+                    .get()
+                    .or(() -> networkFault.filter(current -> current.kind() == Fault.Kind.REMOVED))
+                    .or(() -> reported)
+                    .or(() -> networkFault)
+                    .or(() -> evidence.slowDisk(
+                            disks.fsyncMillis().getAsInt(), disks.slowFsync().toMillis()));
+        } else {
+            fault = evidence.peer(node).map(peer -> peer.heartbeat().fault()).orElse(networkFault);
+        }
+        boolean hangs =
+                fault.filter(current -> current.kind() == Fault.Kind.DISK_HUNG).isPresent();
+        return new Verdict(
+                evidence.stateOf(node),
+                (node.equals(self) || evidence.isRunning(node)) && !hangs,
+                evidence.peer(node).isPresent(),
+                fault,
+                evidence.member(node).map(Member::address));
+    }
+
+    /**
+     * After a network partition, TCP waits up to two minutes before it retransmits, and Pekko has no timeout for that.
+     * So its connections are reopened when the replication connections work again, and repeatedly while only those
+     * work.
+     */
+    private void reconnectWhereStuck(Evidence before, Evidence after, long now) {
+        reconnectAt.keySet().retainAll(after.nodes());
+        for (var node : after.nodes()) {
+            var member = after.member(node).filter(peer -> peer.joined() && peer.state() != NodeState.DOWN);
+            if (member.isEmpty()) {
+                reconnectAt.remove(node);
+            } else if (after.isRunning(node)) {
+                // The first link to a member needs no reconnect.
+                Long due = reconnectAt.get(node);
+                boolean isStuck = member.get().state() == NodeState.UNREACHABLE;
+                boolean isDue = due != null && (!before.isLinked(node) || isStuck && now - due >= 0);
+                if (isDue) {
+                    call(() -> reconnect.accept(member.get().address()));
+                }
+                if (isDue || !isStuck || due == null) {
+                    reconnectAt.put(node, now + RECONNECT_NANOS);
+                }
+            }
+        }
+    }
+
+    private void logChange(NodeId node, Verdict before, Verdict after) {
+        if (node.equals(self)) {
+            if (!before.fault().equals(after.fault())) {
+                after.fault()
+                        .ifPresentOrElse(
+                                fault -> log.warn(
+                                        "This node is unhealthy and transfers its primaries: {}", fault.message()),
+                                () -> log.info("This node is healthy again"));
+            }
+        } else if (before.isConnected() != after.isConnected()) {
+            log.info(after.isConnected() ? "Node {} is connected" : "Node {} is disconnected", node);
+        }
+    }
+
+    /** A failing listener must not kill the connection thread or affect other listeners. */
+    private static void call(Runnable listener) {
+        try {
+            listener.run();
+        } catch (RuntimeException e) {
+            log.error("A change of the nodes' health could not be handled", e);
+        }
+    }
+}

@@ -1,0 +1,31 @@
+package io.aitta.health;
+
+import io.aitta.common.NodeId;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The status that a node sends to each peer over the replication connection, several times a second.
+ *
+ * @param hearsYou whether the receiver's connection to the sender works
+ * @param hasJoined whether the sender is a full member of the Pekko cluster in its own view. Its replicas run only then
+ * @param excludesYou whether the receiver has joined a Pekko cluster, but is not a member of the sender's
+ * @param reachable the nodes that the sender reaches on both the replication port and the cluster port, including
+ *     itself
+ * @param fsyncMillis see {@link FsyncProbe#millis()}
+ */
+public record Heartbeat(
+        boolean hearsYou,
+        boolean hasJoined,
+        boolean excludesYou,
+        Set<NodeId> reachable,
+        Optional<Fault> fault,
+        int fsyncMillis) {
+    public Heartbeat {
+        reachable = Set.copyOf(reachable);
+    }
+
+    boolean has(Fault.Kind kind) {
+        return fault.isPresent() && fault.get().kind() == kind;
+    }
+}

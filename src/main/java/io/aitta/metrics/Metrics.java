@@ -1,0 +1,116 @@
+package io.aitta.metrics;
+
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
+import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
+import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
+import io.micrometer.core.instrument.binder.system.UptimeMetrics;
+import io.micrometer.prometheusmetrics.PrometheusConfig;
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import java.nio.charset.StandardCharsets;
+import java.util.Optional;
+import org.apache.pekko.http.javadsl.model.ContentType;
+import org.apache.pekko.http.javadsl.model.ContentTypes;
+import org.apache.pekko.http.javadsl.model.HttpEntities;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+import org.apache.pekko.http.javadsl.server.Directives;
+import org.apache.pekko.http.javadsl.server.Route;
+
+/** The metrics of a node, for its whole lifetime. Thread-safe. */
+public final class Metrics implements AutoCloseable {
+    /** The content type of {@link #scrape}. */
+    private static final ContentType TEXT = ContentTypes.parse("text/plain; version=0.0.4; charset=utf-8");
+
+    private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    private final JvmGcMetrics collections = new JvmGcMetrics();
+    private final RequestMetrics requests;
+    private final JournalMetrics journal;
+    private final ReplicaMetrics replicas;
+    private final SlowLog slowLog;
+    private final Tracing tracing;
+    private final int errorsPerSecond;
+
+    /** @param tracing closed when this object is closed */
+    public Metrics(MetricsSettings settings, Tracing tracing, String node) {
+        Gauge.builder("aitta.build.info", () -> 1)
+                .description("Always 1. The labels name the node and its version")
+                .tag("node", node)
+                .tag(
+                        "version",
+                        Optional.ofNullable(Metrics.class.getPackage().getImplementationVersion())
+                                .orElse("unknown"))
+                .register(registry);
+        new ClassLoaderMetrics().bindTo(registry);
+        new JvmMemoryMetrics().bindTo(registry);
+        new JvmThreadMetrics().bindTo(registry);
+        new ProcessorMetrics().bindTo(registry);
+        new UptimeMetrics().bindTo(registry);
+        new FileDescriptorMetrics().bindTo(registry);
+        collections.bindTo(registry);
+        requests = new RequestMetrics(registry, settings.tables());
+        journal = new JournalMetrics(registry);
+        replicas = new ReplicaMetrics(registry);
+        slowLog = new SlowLog(settings, registry);
+        errorsPerSecond = settings.errorsPerSecond();
+        this.tracing = tracing;
+    }
+
+    /** The registry, for metrics that are read from state instead of counted. */
+    public MeterRegistry registry() {
+        return registry;
+    }
+
+    public RequestMetrics requests() {
+        return requests;
+    }
+
+    public JournalMetrics journal() {
+        return journal;
+    }
+
+    public ReplicaMetrics replicas() {
+        return replicas;
+    }
+
+    public SlowLog slowLog() {
+        return slowLog;
+    }
+
+    public Tracing tracing() {
+        return tracing;
+    }
+
+    /** The maximum number of failed requests that are logged per second. */
+    public int errorsPerSecond() {
+        return errorsPerSecond;
+    }
+
+    /** {@code GET /metrics}, as Prometheus scrapes it. */
+    public Route route() {
+        return Directives.path(
+                "metrics",
+                () -> Directives.get(() -> Directives.complete(HttpResponse.create()
+                        .withEntity(HttpEntities.create(TEXT, scrape().getBytes(StandardCharsets.UTF_8))))));
+    }
+
+    /** All metrics in the text format of Prometheus. */
+    public String scrape() {
+        // A scrape that sees a meter both before and after it is replaced fails with duplicate labels. Code that
+        // replaces meters therefore holds this lock too.
+        synchronized (registry) {
+            requests.forgetGone();
+            return registry.scrape();
+        }
+    }
+
+    @Override
+    public void close() {
+        tracing.close();
+        collections.close();
+        registry.close();
+    }
+}

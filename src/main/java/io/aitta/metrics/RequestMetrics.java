@@ -1,0 +1,210 @@
+package io.aitta.metrics;
+
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+
+/**
+ * Counts requests and measures their duration, by operation, table and outcome. Counting a request costs one lookup in
+ * a map and normally allocates nothing. Thread-safe.
+ */
+public final class RequestMetrics {
+    /** Classifies operations for metrics that separate reads from writes. */
+    public enum Kind {
+        READ,
+        WRITE,
+        /** Admin requests and others that are not table traffic. */
+        OTHER
+    }
+
+    /** The maximum number of reasons with a label. The API has fewer reasons, so only a bug can reach this limit. */
+    private static final int MAX_REASONS = 200;
+
+    private final MeterRegistry registry;
+    private final TableLabels labels;
+    private final List<Operation> operations = new CopyOnWriteArrayList<>();
+    private final Map<String, Counter> rejections = new ConcurrentHashMap<>();
+
+    /** @param mostTables maximum number of tables with their own label */
+    RequestMetrics(MeterRegistry registry, int mostTables) {
+        this.registry = registry;
+        this.labels = new TableLabels(mostTables);
+    }
+
+    /** @param known returns whether a table exists; must be fast, because requests call it */
+    public void setKnownTables(Predicate<String> known) {
+        labels.setKnownTables(known);
+    }
+
+    /**
+     * Registers an operation. Call this once for each.
+     *
+     * @param name such as {@code multi_get}
+     */
+    public Operation operation(String name, Kind kind) {
+        var operation = new Operation(name, kind);
+        operations.add(operation);
+        return operation;
+    }
+
+    /**
+     * Counts an error.
+     *
+     * @param reason one of the API's stable reasons
+     */
+    public void responded(String reason) {
+        var counter = rejections.get(reason);
+        if (counter == null) {
+            String label = rejections.size() < MAX_REASONS ? reason : TableLabels.OTHER;
+            counter = rejections.computeIfAbsent(label, name -> Counter.builder("aitta.errors")
+                    .description("Errors returned to clients, by reason")
+                    .tag("reason", name)
+                    .register(registry));
+        }
+        counter.increment();
+    }
+
+    /** Removes the meters of dropped tables. Call it periodically. */
+    void forgetGone() {
+        for (String table : labels.forgetGone()) {
+            for (Operation operation : operations) {
+                var meters = operation.tables.remove(table);
+                if (meters != null) {
+                    meters.remove();
+                }
+            }
+        }
+    }
+
+    /**
+     * The totals since the node started.
+     *
+     * @param reads the number of reads in each bucket of {@link Latency}; {@code writes} has the same layout
+     */
+    record Totals(long[] reads, long[] writes, long failures) {}
+
+    /** The totals by table, under their labels in the metrics. */
+    Map<String, Totals> totals() {
+        var reads = new HashMap<String, long[]>();
+        var writes = new HashMap<String, long[]>();
+        var failures = new HashMap<String, Long>();
+        for (Operation operation : operations) {
+            if (operation.kind == Kind.OTHER) {
+                continue;
+            }
+            operation.tables.forEach((table, meters) -> {
+                var of = operation.kind == Kind.READ ? reads : writes;
+                failures.merge(
+                        table, meters.addTo(of.computeIfAbsent(table, name -> new long[Latency.CLASSES])), Long::sum);
+            });
+        }
+        var totals = new HashMap<String, Totals>();
+        failures.forEach((table, failed) -> totals.put(
+                table,
+                new Totals(
+                        reads.getOrDefault(table, new long[Latency.CLASSES]),
+                        writes.getOrDefault(table, new long[Latency.CLASSES]),
+                        failed)));
+        return totals;
+    }
+
+    /** One operation of the API. */
+    public final class Operation {
+        private final String name;
+        private final Kind kind;
+        private final Map<String, TableMeters> tables = new ConcurrentHashMap<>();
+        private final Map<Outcome, Counter> streams = new ConcurrentHashMap<>();
+
+        private Operation(String name, Kind kind) {
+            this.name = name;
+            this.kind = kind;
+        }
+
+        public String name() {
+            return name;
+        }
+
+        public Kind kind() {
+            return kind;
+        }
+
+        /** Counts a stream that has completed. */
+        public void streamEnded(Outcome outcome) {
+            streams.computeIfAbsent(outcome, is -> Counter.builder("aitta.streams.ended")
+                            .description("Watches and streamed scans that have ended")
+                            .tag("operation", name)
+                            .tag("outcome", is.label())
+                            .register(registry))
+                    .increment();
+        }
+
+        /**
+         * Counts a completed request.
+         *
+         * @param table the name in the request; empty if it has none
+         * @param nanos the time since the request was read
+         */
+        public void ended(String table, Outcome outcome, long nanos) {
+            var meters = tables.get(table);
+            if (meters == null) {
+                meters = tables.computeIfAbsent(labels.of(table), label -> new TableMeters(name, label));
+            }
+            meters.timer(outcome).record(nanos, TimeUnit.NANOSECONDS);
+        }
+    }
+
+    /** The timers of one operation on one table, created lazily. */
+    private final class TableMeters {
+        private final String operation;
+        private final String table;
+        private final Map<Outcome, Timer> timers = new ConcurrentHashMap<>();
+
+        TableMeters(String operation, String table) {
+            this.operation = operation;
+            this.table = table;
+        }
+
+        Timer timer(Outcome outcome) {
+            // Look up first, to avoid allocating the lambda below on every request.
+            var timer = timers.get(outcome);
+            return timer != null
+                    ? timer
+                    : timers.computeIfAbsent(outcome, is -> Timer.builder("aitta.request.duration")
+                            .description("Time from reading a request to sending its response")
+                            .tag("operation", operation)
+                            .tag("table", table)
+                            .tag("outcome", is.label())
+                            .serviceLevelObjectives(Latency.bounds())
+                            .register(registry));
+        }
+
+        /**
+         * Adds the requests that did not fail.
+         *
+         * @return how many failed
+         */
+        long addTo(long[] counts) {
+            long failed = 0;
+            for (var timer : timers.entrySet()) {
+                if (timer.getKey().isFailure()) {
+                    failed += timer.getValue().count();
+                } else {
+                    Latency.add(timer.getValue(), counts);
+                }
+            }
+            return failed;
+        }
+
+        void remove() {
+            timers.values().forEach(registry::remove);
+            timers.clear();
+        }
+    }
+}

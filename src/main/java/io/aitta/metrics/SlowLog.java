@@ -1,0 +1,109 @@
+package io.aitta.metrics;
+
+import com.google.protobuf.ByteString;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.util.LinkedList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/** A bounded log of the node's most recent slow requests. Thread-safe. */
+public final class SlowLog {
+    /**
+     * What SLOWLOG shows of a Redis command. It may contain values, so it is not part of the {@link SlowRequest} that
+     * other nodes and traces get.
+     *
+     * @param table the table that its client had selected
+     * @param arguments shortened
+     */
+    public record Command(String table, List<ByteString> arguments, String clientAddress, String clientName) {}
+
+    /**
+     * @param id increases by one with each request
+     * @param command null for requests of other ports, and after {@link #forgetCommands}
+     */
+    public record Entry(long id, SlowRequest request, Command command) {
+        private boolean isCommandOf(Predicate<String> tables) {
+            return command != null && tables.test(command.table);
+        }
+    }
+
+    private final int maxCapacity;
+    private final Counter entered;
+    private final LinkedList<Entry> newestFirst = new LinkedList<>();
+    private volatile long thresholdNanos;
+    private int capacity;
+    private long nextId;
+
+    SlowLog(MetricsSettings settings, MeterRegistry registry) {
+        this.entered = Counter.builder("aitta.slow.requests")
+                .description("Requests that took longer than aitta.slow-log.threshold")
+                .register(registry);
+        this.thresholdNanos = settings.slowThreshold().toNanos();
+        this.maxCapacity = settings.slowEntries();
+        this.capacity = maxCapacity;
+    }
+
+    /** Whether a request with this duration belongs in the log. */
+    public boolean isSlow(long nanos) {
+        long threshold = thresholdNanos;
+        return threshold >= 0 && nanos >= threshold;
+    }
+
+    public long thresholdNanos() {
+        return thresholdNanos;
+    }
+
+    /** @param nanos negative: no request is slow */
+    public void setThresholdNanos(long nanos) {
+        thresholdNanos = nanos;
+    }
+
+    /** The number of entries that are kept. */
+    public synchronized int capacity() {
+        return capacity;
+    }
+
+    /** The configured capacity, which bounds the log's memory. */
+    public int maxCapacity() {
+        return maxCapacity;
+    }
+
+    /** @param entries 0 to {@link #maxCapacity} */
+    public synchronized void setCapacity(int entries) {
+        capacity = entries;
+        trim();
+    }
+
+    /** @param command null unless it is a Redis command */
+    public synchronized void add(SlowRequest request, Command command) {
+        entered.increment();
+        newestFirst.addFirst(new Entry(nextId++, request, command));
+        trim();
+    }
+
+    private void trim() {
+        while (newestFirst.size() > capacity) {
+            newestFirst.removeLast();
+        }
+    }
+
+    /** @return at most {@code limit} requests, the newest first */
+    public synchronized List<SlowRequest> newest(Predicate<SlowRequest> wanted, int limit) {
+        return newestFirst.stream()
+                .map(Entry::request)
+                .filter(wanted)
+                .limit(limit)
+                .toList();
+    }
+
+    /** The Redis commands of some tables, the newest first. */
+    public synchronized List<Entry> commands(Predicate<String> tables) {
+        return newestFirst.stream().filter(entry -> entry.isCommandOf(tables)).toList();
+    }
+
+    /** Removes entries from {@link #commands}. Their requests stay, for the operators of the cluster. */
+    public synchronized void forgetCommands(Predicate<String> tables) {
+        newestFirst.replaceAll(entry -> entry.isCommandOf(tables) ? new Entry(entry.id, entry.request, null) : entry);
+    }
+}

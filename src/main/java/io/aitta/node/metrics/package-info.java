@@ -1,5 +1,0 @@
-/**
- * The metrics of a node: its Prometheus registry, the meters that other packages record to, the slow log, and the data
- * of {@code aitta info}. Start at {@link io.aitta.node.metrics.Metrics}; docs/METRICS.md lists every metric.
- */
-package io.aitta.node.metrics;

@@ -1,6 +1,0 @@
-/**
- * Authentication, permissions and encryption: tokens and their roles, quotas, the audit log, and TLS for the node's
- * ports. A node does not open unprotected ports to other machines unless this is explicitly permitted. Start at
- * {@link io.aitta.node.security.Security}.
- */
-package io.aitta.node.security;

@@ -1,0 +1,377 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.orchestrator.ChangeQueue.Waiting;
+import io.aitta.orchestrator.MetaStore.Resolved;
+import io.aitta.orchestrator.Orchestrator.Phase;
+import io.aitta.orchestrator.Orchestrator.SharedState;
+import io.aitta.orchestrator.OrchestratorMessage.Change;
+import io.aitta.orchestrator.OrchestratorMessage.Hello;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.Rejection;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.PrimaryReport;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.rules.Decision;
+import io.aitta.topology.rules.TopologyState;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.PostStop;
+import org.apache.pekko.actor.typed.PreRestart;
+import org.apache.pekko.actor.typed.javadsl.ReceiveBuilder;
+
+/**
+ * The orchestrator changes the topology, one change at a time: it decides the change, writes it to {@code _meta}
+ * through {@link ChangeWriter}, sends it to all nodes, and replies. The next change starts when the outcome of the last
+ * one is certain. If another orchestrator wrote its change first, this one decides again on the new topology, unless
+ * the other has executed the same request.
+ */
+final class ActiveOrchestrator extends Phase {
+    /** The bandwidth for publishing new primaries. Each epoch sends the whole topology to every node. */
+    private static final long REPORT_BYTES_PER_SECOND = 16 << 20;
+
+    private Topology topology;
+    private final ChangeWriter writer;
+    private final ReconcilerLoop reconciler;
+    private final RecentRequests recent;
+    private final ReplicaRemovalBarrier former;
+    private final AutoCloseable subscription;
+    // Limited by the number of nodes in the Pekko cluster.
+    private final Map<NodeId, Hello> registrations = new LinkedHashMap<>();
+    // At most one for each partition: reports of unknown partitions are ignored.
+    private final Map<PartitionId, PrimaryReport> reports = new LinkedHashMap<>();
+    private boolean windowPassed;
+    // The commands that the reconciler wants to write; null if there are none.
+    private List<TopologyCommand> reconciled;
+    // The change that is being written; null if there is none.
+    private Work work;
+    private boolean hasResponded;
+    // Whether an epoch was written since this orchestrator started. After that, an unfinished write of an earlier
+    // orchestrator can no longer succeed.
+    private boolean hasWritten;
+
+    private sealed interface Work {
+        record Register(Hello hello) implements Work {}
+
+        record Report(List<PrimaryReport> reports) implements Work {}
+
+        record Reconcile(List<TopologyCommand> commands) implements Work {}
+
+        record Admin(Waiting waiting) implements Work {}
+    }
+
+    ActiveOrchestrator(SharedState shared, Topology loaded, RecentRequests recent) {
+        super(shared);
+        log().info("The orchestrator is active: {}", loaded);
+        topology = loaded;
+        this.recent = recent;
+        writer = new ChangeWriter(shared);
+        former = new ReplicaRemovalBarrier(shared);
+        shared.outlet.accept(topology);
+        reconciler = new ReconcilerLoop(shared, topology, commands -> reconciled = commands);
+        var self = getContext().getSelf();
+        subscription = shared.health.subscribe(() -> self.tell(new OrchestratorMessage.NodesChanged()));
+        shared.hellos.values().forEach(this::greet);
+        next();
+    }
+
+    @Override
+    ReceiveBuilder<OrchestratorMessage> handlers(ReceiveBuilder<OrchestratorMessage> builder) {
+        on(builder, Change.class, this::onChange);
+        on(builder, OrchestratorMessage.ReportPrimaries.class, message -> onReports(message.reports()));
+        on(builder, OrchestratorMessage.WindowPassed.class, passed -> windowPassed = true);
+        on(builder, OrchestratorMessage.WriteFinished.class, done -> onResult(writer.onWritten(done.written())));
+        on(builder, OrchestratorMessage.ResolveFinished.class, done -> onResult(writer.onResolved(done.resolved())));
+        on(builder, OrchestratorMessage.RetryNow.class, retry -> onRetry());
+        on(builder, OrchestratorMessage.FormerReplicaGone.class, former::onGone);
+        on(builder, OrchestratorMessage.AskStatus.class, ask -> ask.replyTo().tell(reconciler.status()));
+        on(builder, OrchestratorMessage.NodesChanged.class, changed -> reconciler.onNews());
+        on(builder, OrchestratorMessage.ReconcileNow.class, now -> reconciler.onDue());
+        on(builder, OrchestratorMessage.Reconciled.class, reconciler::onReconciled);
+        on(builder, OrchestratorMessage.Performed.class, done -> reconciler.onPerformed(done.node(), done.declined()));
+        on(
+                builder,
+                OrchestratorMessage.Reported.class,
+                reported -> reconciler.onReported(reported.node(), reported.reports()));
+        return builder.onSignal(PostStop.class, signal -> closed()).onSignal(PreRestart.class, signal -> closed());
+    }
+
+    /** Registers a handler, and tries the next change after it, because any message may unblock one. */
+    private <M extends OrchestratorMessage> void on(
+            ReceiveBuilder<OrchestratorMessage> builder, Class<M> type, Consumer<M> handler) {
+        builder.onMessage(type, message -> {
+            handler.accept(message);
+            return next();
+        });
+    }
+
+    private Behavior<OrchestratorMessage> closed() throws Exception {
+        subscription.close();
+        return this;
+    }
+
+    @Override
+    String whyWaiting() {
+        return work == null
+                ? "there was no time left"
+                : "an earlier change is not finished (" + writer.obstacle() + ")";
+    }
+
+    @Override
+    Behavior<OrchestratorMessage> onHello(Hello hello) {
+        greet(hello);
+        return next();
+    }
+
+    @Override
+    Behavior<OrchestratorMessage> onTick() {
+        long now = System.nanoTime();
+        if (work instanceof Work.Admin admin && !hasResponded && admin.waiting().isLate(now)) {
+            hasResponded = true;
+            var rejected = writer.abort();
+            if (rejected == null) {
+                admin.waiting().respond(new OrchestratorReply.Unknown(writer.obstacle()));
+            } else {
+                work = null;
+                reject(admin.waiting(), new OrchestratorReply.Rejected(rejected.reason(), rejected.message()));
+            }
+        }
+        return next();
+    }
+
+    private void greet(Hello hello) {
+        KnownCluster cluster = KnownCluster.of(topology);
+        if (SharedState.rejectForeign(hello, cluster)) {
+            return;
+        }
+        var decision = TopologyState.decide(topology, new TopologyCommand.RegisterNode(hello.node()));
+        if (decision instanceof Decision.Unchanged) {
+            hello.replyTo().tell(new RegistrarMessage.Welcome(cluster));
+        } else {
+            registrations.put(hello.node().id(), hello);
+        }
+    }
+
+    private void onChange(Change change) {
+        boolean isInProgress = work instanceof Work.Admin admin
+                && !hasResponded
+                && admin.waiting().requestId().equals(change.request().requestId());
+        if (!isInProgress) {
+            shared.queue.offer(change, System.nanoTime());
+        }
+    }
+
+    private void onReports(List<PrimaryReport> news) {
+        for (PrimaryReport report : news) {
+            if (topology.partition(report.partition()).isPresent()) {
+                reports.merge(
+                        report.partition(),
+                        report,
+                        (a, b) -> b.primary().term().isNewerThan(a.primary().term()) ? b : a);
+            }
+        }
+        if (!windowPassed && !shared.timers.isTimerActive(OrchestratorMessage.WindowPassed.class)) {
+            shared.timers.startSingleTimer(
+                    OrchestratorMessage.WindowPassed.class, new OrchestratorMessage.WindowPassed(), reportWindow());
+        }
+    }
+
+    /** How long reports of primaries are collected for one epoch: longer in a large cluster. */
+    private Duration reportWindow() {
+        long bytes =
+                (long) TopologyCodec.encode(topology).length * topology.nodes().size();
+        var toPublish = Duration.ofSeconds(bytes).dividedBy(REPORT_BYTES_PER_SECOND);
+        return Collections.max(List.of(shared.settings.reportWindow(), toPublish));
+    }
+
+    // ---- one change after the other -----------------------------------------------------------------------------
+
+    /** Starts the next task if none is in progress. */
+    private Behavior<OrchestratorMessage> next() {
+        while (work == null) {
+            Work taken = takeWork();
+            if (taken == null) {
+                break;
+            }
+            begin(taken);
+        }
+        return this;
+    }
+
+    /** Null if there is none. */
+    private Work takeWork() {
+        if (!registrations.isEmpty()) {
+            NodeId first = registrations.keySet().iterator().next();
+            return new Work.Register(registrations.remove(first));
+        }
+        if (windowPassed) {
+            var all = List.copyOf(reports.values());
+            reports.clear();
+            windowPassed = false;
+            return new Work.Report(all);
+        }
+        if (reconciled != null) {
+            var commands = reconciled;
+            reconciled = null;
+            return new Work.Reconcile(commands);
+        }
+        Waiting waiting = shared.queue.poll();
+        while (waiting != null && former.delays(waiting, topology)) {
+            waiting = shared.queue.poll();
+        }
+        return waiting == null ? null : new Work.Admin(waiting);
+    }
+
+    private void begin(Work begun) {
+        if (begun instanceof Work.Admin admin) {
+            var previousResponse = recent.responseTo(admin.waiting().requestId());
+            if (previousResponse.isPresent()) {
+                admin.waiting().respond(previousResponse.get());
+                return;
+            }
+        }
+        Decision decision = decide(begun);
+        if (decision instanceof Decision.Rejected rejected) {
+            reject(begun, rejected.rejection());
+        } else if (decision instanceof Decision.Changed changed) {
+            write(begun, changed);
+        } else {
+            finish(begun, false);
+        }
+    }
+
+    private void write(Work begun, Decision.Changed changed) {
+        int bytes = TopologyCodec.encode(changed.next()).length;
+        if (bytes > MetaStore.MAX_TOPOLOGY_BYTES) {
+            // Such a write would be retried for ever, and block the command that makes the topology smaller.
+            String message = "the topology would have " + bytes + " bytes, and the limit is "
+                    + MetaStore.MAX_TOPOLOGY_BYTES + "; drop a table, or use fewer partitions or replicas";
+            log().error("A change was rejected: {}", message);
+            if (begun instanceof Work.Admin) {
+                reject(begun, new Rejection(ErrorReason.BAD_PARTITIONS, message));
+            } else if (begun instanceof Work.Reconcile) {
+                reconciler.written(false);
+            }
+            // Nodes repeat their registrations and reports.
+            return;
+        }
+        String changeId = begun instanceof Work.Admin admin
+                ? RecentRequests.changeId(admin.waiting().requestId())
+                : RecentRequests.changeId();
+        work = begun;
+        hasResponded = false;
+        writer.begin(MetaStore.record(changed, changeId, System.currentTimeMillis()), changed.next());
+    }
+
+    private Decision decide(Work begun) {
+        if (begun instanceof Work.Reconcile reconcile) {
+            return TopologyState.decideAll(topology, reconcile.commands(), (command, rejection) -> log().info(
+                            "Skipped {}: {}", command, rejection.message()));
+        }
+        return TopologyState.decide(topology, command(begun));
+    }
+
+    private TopologyCommand command(Work begun) {
+        if (begun instanceof Work.Register register) {
+            return new TopologyCommand.RegisterNode(register.hello().node());
+        }
+        if (begun instanceof Work.Report report) {
+            return new TopologyCommand.ReportPrimaries(report.reports());
+        }
+        return new TopologyCommand.ByAdmin(
+                ((Work.Admin) begun).waiting().change().command(),
+                shared.health.up(),
+                shared.settings.defaultReplicas(),
+                System.currentTimeMillis());
+    }
+
+    private void onRetry() {
+        if (!writer.retry() && work != null) {
+            Work again = work;
+            work = null;
+            begin(again);
+        }
+    }
+
+    private void onResult(Resolved result) {
+        if (result instanceof Resolved.Undecided) {
+            return;
+        }
+        Work settled = work;
+        boolean hadResponded = hasResponded;
+        work = null;
+        if (result instanceof Resolved.Committed committed) {
+            recent.markDone(committed.change());
+            if (!(settled instanceof Work.Report)) {
+                var history = committed.change().getHistory();
+                history.getChangesList().forEach(change -> log().info("Epoch {}: {}", history.getEpoch(), change));
+            }
+            takeOver(committed.now(), committed.since());
+            if (!hadResponded) {
+                finish(settled, true);
+            }
+        } else if (result instanceof Resolved.Superseded lost) {
+            takeOver(lost.now(), lost.since());
+            if (!hadResponded) {
+                begin(settled);
+            }
+        } else if (result instanceof Resolved.Forgotten forgotten) {
+            takeOver(forgotten.now(), forgotten.since());
+            if (!(settled instanceof Work.Admin admin)) {
+                begin(settled);
+            } else if (!hadResponded) {
+                admin.waiting().respond(new OrchestratorReply.Unknown("its epoch is no longer in the history"));
+            }
+        }
+    }
+
+    private void takeOver(Topology now, RecentRequests since) {
+        topology = now;
+        hasWritten = true;
+        recent.addAll(since);
+        shared.outlet.accept(now);
+        reconciler.topologyChanged(now);
+    }
+
+    // ---- replies ------------------------------------------------------------------------------------------------
+
+    private void finish(Work done, boolean changed) {
+        if (done instanceof Work.Register register) {
+            register.hello().replyTo().tell(new RegistrarMessage.Welcome(KnownCluster.of(topology)));
+        } else if (done instanceof Work.Reconcile) {
+            reconciler.written(changed);
+        } else if (done instanceof Work.Admin admin) {
+            respond(admin.waiting(), new OrchestratorReply.Done(topology.epoch().value()));
+        }
+    }
+
+    private void reject(Work rejected, Rejection rejection) {
+        if (rejected instanceof Work.Register register) {
+            SharedState.reject(register.hello(), rejection.reason(), rejection.message());
+        } else if (rejected instanceof Work.Admin admin) {
+            reject(admin.waiting(), OrchestratorReply.Rejected.of(rejection));
+        }
+    }
+
+    /**
+     * Rejects a change. If the request was sent before and this orchestrator has not written an epoch yet, the reply is
+     * that the outcome is unknown: an earlier orchestrator may still write the change.
+     */
+    private void reject(Waiting waiting, OrchestratorReply.Rejected rejected) {
+        boolean mayHaveHappened = !hasWritten && waiting.change().request().again();
+        respond(waiting, rejected.unless(mayHaveHappened));
+    }
+
+    private void respond(Waiting waiting, OrchestratorReply response) {
+        recent.responded(waiting.requestId(), response);
+        waiting.respond(response);
+    }
+}

@@ -1,0 +1,172 @@
+package io.aitta.orchestrator;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.aitta.common.NodeId;
+import io.aitta.config.DataDirectory;
+import io.aitta.config.DurableFile;
+import io.aitta.proto.record.v1.ClusterRecord;
+import io.aitta.proto.record.v1.MetaMemberRecord;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCodec;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.membership.KnownCluster.MetaMember;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.zip.CRC32C;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps what a node knows of its cluster across restarts, in files of the data directory: {@code cluster.bin},
+ * {@code topology.bin} and, after a relocation, {@code old-addresses.bin}. Each has a CRC32C (4 bytes, big endian) and
+ * a record. Thread-safe; every method may block on the disk.
+ */
+public final class ClusterFile {
+    private static final Logger log = LoggerFactory.getLogger(ClusterFile.class);
+    private static final int VERSION = 1;
+
+    private final Path clusterFile;
+    private final Path topologyFile;
+    private final Path oldAddressesFile;
+
+    /** @param dataDir exists */
+    public ClusterFile(Path dataDir) {
+        clusterFile = dataDir.resolve("cluster.bin");
+        topologyFile = dataDir.resolve("topology.bin");
+        oldAddressesFile = dataDir.resolve("old-addresses.bin");
+    }
+
+    /**
+     * The cluster of this data directory; empty if it has never belonged to one.
+     *
+     * @throws UncheckedIOException if it cannot be read
+     * @throws IllegalStateException if the stored data is corrupt. The node must not continue as if it were new
+     */
+    public synchronized Optional<KnownCluster> knownCluster() {
+        return read(clusterFile).map(bytes -> {
+            try {
+                return decode(ClusterRecord.parseFrom(bytes));
+            } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
+                throw corrupt(clusterFile, e.getMessage());
+            }
+        });
+    }
+
+    /**
+     * Stores the cluster, and returns when it is durable. The members of {@code _meta} may change, but not the cluster.
+     *
+     * @throws IllegalStateException if another cluster is stored already
+     */
+    public synchronized void remember(KnownCluster cluster) {
+        knownCluster()
+                .filter(old -> !old.clusterId().equals(cluster.clusterId()))
+                .ifPresent(old -> {
+                    throw new IllegalStateException(clusterFile + " says that this node belongs to cluster "
+                            + old.clusterId() + ", it cannot be moved to cluster " + cluster.clusterId());
+                });
+        replace(clusterFile, encode(cluster).toByteArray());
+    }
+
+    /** The last cached topology; empty if there is none or it is corrupt. It only speeds up startup. */
+    public synchronized Optional<Topology> cachedTopology() {
+        try {
+            return read(topologyFile).map(TopologyCodec::decode);
+        } catch (IllegalStateException | IllegalArgumentException e) {
+            log.warn("{} is not used: {}", topologyFile, e.getMessage());
+            return Optional.empty();
+        }
+    }
+
+    public synchronized void cacheTopology(Topology topology) {
+        replace(topologyFile, TopologyCodec.encode(topology));
+    }
+
+    /** See {@link RememberedAddresses}. Fails like {@link #knownCluster}. */
+    synchronized Set<String> forgottenAddresses() {
+        return read(oldAddressesFile)
+                .map(bytes -> new String(bytes, StandardCharsets.UTF_8).lines().collect(Collectors.toSet()))
+                .orElse(Set.of());
+    }
+
+    /** Replaces {@link #forgottenAddresses}, and returns when that is durable. */
+    synchronized void forgetAddresses(Set<String> addresses) {
+        replace(oldAddressesFile, String.join("\n", addresses).getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static ClusterRecord encode(KnownCluster cluster) {
+        var record = ClusterRecord.newBuilder()
+                .setRecordVersion(VERSION)
+                .setClusterId(cluster.clusterId())
+                .setAsOf(cluster.asOf().value());
+        for (MetaMember member : cluster.meta()) {
+            record.addMetaMembers(MetaMemberRecord.newBuilder()
+                    .setNode(member.node().value())
+                    .setIncarnation(member.incarnation())
+                    .setJoinedLater(!member.initialVoter()));
+        }
+        return record.build();
+    }
+
+    private static KnownCluster decode(ClusterRecord record) {
+        TopologyCodec.checkVersion("cluster record", record.getRecordVersion(), VERSION);
+        return new KnownCluster(
+                record.getClusterId(),
+                new Epoch(record.getAsOf()),
+                record.getMetaMembersList().stream()
+                        .map(member -> new MetaMember(
+                                new NodeId(member.getNode()), member.getIncarnation(), !member.getJoinedLater()))
+                        .toList());
+    }
+
+    private static Optional<byte[]> read(Path file) {
+        byte[] all;
+        try {
+            all = Files.readAllBytes(file);
+        } catch (NoSuchFileException e) {
+            return Optional.empty();
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot read " + file + ": " + e.getMessage(), e);
+        }
+        if (all.length < Integer.BYTES) {
+            throw corrupt(file, "it has only " + all.length + " bytes");
+        }
+        var buffer = ByteBuffer.wrap(all);
+        int expected = buffer.getInt();
+        byte[] record = new byte[buffer.remaining()];
+        buffer.get(record);
+        if (crc(record) != expected) {
+            throw corrupt(file, "its checksum is wrong");
+        }
+        return Optional.of(record);
+    }
+
+    private static IllegalStateException corrupt(Path file, String how) {
+        return new IllegalStateException(file + " is corrupt (" + how + "). Restore this file from a copy if you can. "
+                + DataDirectory.RECOVERY_ADVICE);
+    }
+
+    private static void replace(Path file, byte[] record) {
+        var content = ByteBuffer.allocate(Integer.BYTES + record.length);
+        content.putInt(crc(record)).put(record);
+        try {
+            DurableFile.replace(file, content.array());
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot write " + file + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static int crc(byte[] record) {
+        var crc = new CRC32C();
+        crc.update(record);
+        return (int) crc.getValue();
+    }
+}

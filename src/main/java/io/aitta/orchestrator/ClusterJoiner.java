@@ -1,0 +1,378 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.config.CborMessage;
+import io.aitta.health.ClusterMembers;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.membership.SeedElection;
+import io.aitta.topology.membership.SeedElection.Announcement;
+import io.aitta.topology.membership.SeedElection.Step;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.ActorRef;
+import org.apache.pekko.actor.Address;
+import org.apache.pekko.actor.AddressFromURIString;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.cluster.Member;
+import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.typed.Cluster;
+import org.apache.pekko.cluster.typed.JoinSeedNodes;
+import org.slf4j.Logger;
+
+/**
+ * Brings a node into its cluster when it starts, by the rules of {@link SeedElection}, and then responds to other nodes
+ * that look for the cluster. While the cluster lacks most of the known nodes, it continues to look for them, because
+ * they may have formed it elsewhere. On every node it must run under the user guardian with the name {@link #NAME}.
+ */
+public final class ClusterJoiner extends AbstractBehavior<ClusterJoiner.Message> {
+    public static final String NAME = "joiner";
+
+    private static final Duration TICK = Duration.ofMillis(100);
+    private static final long ASK_AGAIN_NANOS = Duration.ofMillis(500).toNanos();
+    private static final long ASK_AS_MEMBER_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long PROBE_AGAIN_NANOS = Duration.ofSeconds(2).toNanos();
+    private static final long JOIN_LIMIT_NANOS = Duration.ofSeconds(5).toNanos();
+    private static final Set<MemberStatus> PRESENT =
+            Set.of(MemberStatus.joining(), MemberStatus.weaklyUp(), MemberStatus.up());
+
+    public sealed interface Message {}
+
+    /**
+     * A message between the joiners of two nodes. The response to a request is a greeting with {@code request} unset.
+     */
+    record Greeting(Announcement announcement, boolean request, int replicationPort) implements Message, CborMessage {}
+
+    private enum Tick implements Message {
+        INSTANCE
+    }
+
+    /** @param result null if the probe itself has failed */
+    private record Probed(String address, PortProbe.Result result, Throwable failure) implements Message {}
+
+    /**
+     * Where the node looks for its cluster.
+     *
+     * @param seeds HOST:PORT of cluster ports
+     * @param lastSeen further addresses to contact: {@link RememberedAddresses#contacts}
+     * @param waitForPeers how long a minority waits for nodes that may be running
+     */
+    public record Search(
+            Collection<String> seeds, Collection<String> lastSeen, Duration waitForPeers, PortProbe probe) {}
+
+    /** Receives the progress of joining. Called on the joiner's thread. */
+    public interface Listener {
+        /** The node has not joined a cluster yet, for the given reason. */
+        void waits(String why);
+
+        /** A member of the node's own cluster has responded, and has its replication port at this address. */
+        void found(NodeId member, String host, int replicationPort);
+
+        /** Most of the cluster's nodes have formed it elsewhere. This node must leave and restart. */
+        void mustRestart();
+
+        /** This node listens on a loopback address, and the seed is on another machine. It must stop. */
+        void unreachableFrom(String seed);
+
+        /** The node must not join its configured seeds. */
+        void rejected(String message);
+    }
+
+    private final Cluster cluster;
+    private final Address self;
+    private final String remembered;
+    private final SeedElection election;
+    private final Search search;
+    /** The addresses whose probes are in progress. */
+    private final Set<String> probing = new HashSet<>();
+
+    private final TopologyView view;
+    private final BooleanSupplier isRemoved;
+    private final Listener listener;
+    private final long begunNanos = System.nanoTime();
+    private String lastVote = "";
+    private long lastProbed = -PROBE_AGAIN_NANOS;
+    private long lastAsked;
+    private long lastJoined;
+    private boolean hasJoined;
+    private boolean isOver;
+
+    /**
+     * @param known the cluster that the node remembers
+     * @param isRemoved whether the other nodes have removed this one, which Pekko does not tell it
+     */
+    public static Behavior<Message> create(
+            NodeId node,
+            Search search,
+            Optional<KnownCluster> known,
+            TopologyView view,
+            BooleanSupplier isRemoved,
+            Listener listener) {
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
+            context.setLoggerName(ClusterJoiner.class);
+            timers.startTimerWithFixedDelay(Tick.INSTANCE, Duration.ZERO, TICK);
+            return new ClusterJoiner(context, node, search, known, view, isRemoved, listener);
+        }));
+    }
+
+    private ClusterJoiner(
+            ActorContext<Message> context,
+            NodeId node,
+            Search search,
+            Optional<KnownCluster> known,
+            TopologyView view,
+            BooleanSupplier isRemoved,
+            Listener listener) {
+        super(context);
+        this.search = search;
+        this.view = view;
+        this.isRemoved = isRemoved;
+        this.listener = listener;
+        cluster = Cluster.get(context.getSystem());
+        self = cluster.selfMember().address();
+        remembered = known.map(KnownCluster::clusterId).orElse("");
+        var topology = view.current();
+        election = new SeedElection(
+                node,
+                textOf(self),
+                remembered,
+                // Without a stored topology, only the members of _meta are known.
+                topology.epoch().equals(Epoch.ZERO)
+                        ? known.map(cluster -> Set.copyOf(cluster.metaMembers()))
+                                .orElse(Set.of())
+                        : idsOf(topology),
+                search.seeds(),
+                search.lastSeen(),
+                search.waitForPeers().toNanos(),
+                now());
+    }
+
+    private static Set<NodeId> idsOf(Topology topology) {
+        return topology.nodes().stream().map(NodeInfo::id).collect(Collectors.toCollection(HashSet::new));
+    }
+
+    /** The address as HOST:PORT, like the seeds. */
+    private static String textOf(Address address) {
+        String text = address.hostPort();
+        return text.substring(text.indexOf('@') + 1);
+    }
+
+    private Address addressOf(String hostAndPort) {
+        return AddressFromURIString.parse(self.protocol() + "://" + self.system() + "@" + hostAndPort);
+    }
+
+    private Logger log() {
+        return getContext().getLog();
+    }
+
+    private long now() {
+        return System.nanoTime() - begunNanos + 1;
+    }
+
+    @Override
+    public Receive<Message> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(Greeting.class, this::onGreeting)
+                .onMessage(Probed.class, this::onProbed)
+                .onMessage(Tick.class, tick -> onTick())
+                .build();
+    }
+
+    private Behavior<Message> onGreeting(Greeting greeting) {
+        Announcement announcement = greeting.announcement();
+        election.receive(announcement, now());
+        if (greeting.request()) {
+            tell(announcement.address(), false);
+        }
+        if (!isOver && isMember()) {
+            joinIfBetter(announcement);
+            return this;
+        }
+        if (announcement.members() > 0 && !remembered.isEmpty() && remembered.equals(announcement.cluster())) {
+            String address = announcement.address();
+            listener.found(
+                    announcement.node(), address.substring(0, address.lastIndexOf(':')), greeting.replicationPort());
+        }
+        return onTick();
+    }
+
+    private Behavior<Message> onProbed(Probed probed) {
+        probing.remove(probed.address());
+        if (probed.failure() != null) {
+            log().warn("The port {} cannot be probed", probed.address(), probed.failure());
+        } else if (!isOver && probed.result().cannotReachUs() && search.seeds().contains(probed.address())) {
+            // The seed's name did not resolve yet when this was checked at the start.
+            isOver = true;
+            listener.unreachableFrom(probed.address());
+        } else {
+            election.probed(probed.address(), probed.result().port());
+        }
+        return this;
+    }
+
+    private Behavior<Message> onTick() {
+        if (isOver) {
+            return this;
+        }
+        if (isMember()) {
+            hasJoined = true;
+            if (now() - lastAsked > ASK_AS_MEMBER_NANOS && !hasMajority()) {
+                askAll();
+            }
+            return this;
+        }
+        if (hasJoined) {
+            // This node has left the cluster, so there is nothing more to do.
+            isOver = true;
+            return this;
+        }
+        if (lastJoined == 0 || now() - lastJoined > JOIN_LIMIT_NANOS) {
+            carryOut(election.decide(now()));
+        }
+        // Keep polling while joining: if the join fails, the earlier responses will be stale.
+        if (!election.vote().equals(lastVote) || now() - lastAsked > ASK_AGAIN_NANOS) {
+            askAll();
+        }
+        return this;
+    }
+
+    private void carryOut(Step step) {
+        if (step instanceof Step.Wait wait) {
+            listener.waits(wait.why());
+        } else if (step instanceof Step.Begin) {
+            log().info("This node begins the cluster; others join it");
+            listener.waits("it is beginning the cluster");
+            join(self);
+        } else if (step instanceof Step.Join running) {
+            listener.waits("it is joining through " + running.address() + ". The members must be able to reach it at "
+                    + textOf(self) + ", and a majority of them must be running to remove unreachable ones");
+            join(addressOf(running.address()));
+        } else if (step instanceof Step.Reject reject) {
+            isOver = true;
+            listener.rejected(reject.message());
+        }
+    }
+
+    private void join(Address address) {
+        lastJoined = now();
+        cluster.manager().tell(new JoinSeedNodes(List.of(address)));
+    }
+
+    // ---- as a member --------------------------------------------------------------------------------------------
+
+    private boolean isMember() {
+        return PRESENT.contains(cluster.selfMember().status());
+    }
+
+    /** Whether this cluster has most of the known nodes. Then there is no larger part to look for. */
+    private boolean hasMajority() {
+        var topology = view.current();
+        if (topology.epoch().equals(Epoch.ZERO)) {
+            return false;
+        }
+        var missing = idsOf(topology);
+        int all = missing.size();
+        members().values().stream()
+                .filter(ClusterMembers::isNode)
+                .map(ClusterMembers::nodeOf)
+                .forEach(missing::remove);
+        return 2 * missing.size() < all;
+    }
+
+    private Map<String, Member> members() {
+        var members = new HashMap<String, Member>();
+        cluster.state().getMembers().forEach(member -> members.put(textOf(member.address()), member));
+        return members;
+    }
+
+    private static String oldestOf(Map<String, Member> members) {
+        return textOf(members.values().stream()
+                .min(Member.ageOrdering())
+                .orElseThrow()
+                .address());
+    }
+
+    private String clusterId() {
+        String known = view.current().clusterId();
+        return known.isEmpty() ? remembered : known;
+    }
+
+    private void joinIfBetter(Announcement other) {
+        var members = members();
+        boolean isElsewhere =
+                other.members() > 0 && !members.containsKey(other.address()) && !members.containsKey(other.oldest());
+        if (isElsewhere
+                && !hasMajority()
+                && SeedElection.isBetter(other, clusterId(), members.size(), oldestOf(members))) {
+            isOver = true;
+            log().warn(
+                            "{} other nodes, {} among them, formed the cluster too; this node restarts and joins them",
+                            other.members(),
+                            other.address());
+            listener.mustRestart();
+        }
+    }
+
+    // ---- between nodes ------------------------------------------------------------------------------------------
+
+    private void askAll() {
+        lastAsked = now();
+        lastVote = election.vote();
+        var members = members();
+        election.contacts().stream()
+                .filter(address -> !members.containsKey(address))
+                .forEach(address -> tell(address, true));
+        if (now() - lastProbed >= PROBE_AGAIN_NANOS) {
+            lastProbed = now();
+            election.silent(now()).stream()
+                    .filter(address -> !members.containsKey(address))
+                    .forEach(this::probe);
+        }
+    }
+
+    private void probe(String address) {
+        if (probing.add(address)) {
+            getContext()
+                    .pipeToSelf(
+                            search.probe().probe(address), (result, failure) -> new Probed(address, result, failure));
+        }
+    }
+
+    private void tell(String address, boolean request) {
+        Announcement announcement;
+        if (isRemoved.getAsBoolean()) {
+            // A removed node stays silent. Its stale member list is larger than the real one, so starting nodes would
+            // prefer it.
+            return;
+        } else if (isMember()) {
+            var members = members();
+            announcement = election.announcementFor(address, now(), clusterId(), members.size(), oldestOf(members));
+        } else if (hasJoined) {
+            // This node is leaving. Others cannot join it, and it will not bootstrap a cluster.
+            return;
+        } else {
+            announcement = election.announcementFor(address, now());
+        }
+        getContext()
+                .getSystem()
+                .classicSystem()
+                .actorSelection(addressOf(address) + "/user/" + NAME)
+                .tell(
+                        new Greeting(announcement, request, ClusterMembers.replicationPortOf(cluster.selfMember())),
+                        ActorRef.noSender());
+    }
+}

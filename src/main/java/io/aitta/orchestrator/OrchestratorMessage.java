@@ -1,0 +1,103 @@
+package io.aitta.orchestrator;
+
+import com.fasterxml.jackson.annotation.JsonSubTypes;
+import com.fasterxml.jackson.annotation.JsonSubTypes.Type;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import io.aitta.common.NodeId;
+import io.aitta.config.CborMessage;
+import io.aitta.partition.replica.Declined;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand.PrimaryReport;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.reconciler.Reconciler;
+import java.util.List;
+import java.util.Optional;
+import org.apache.pekko.actor.typed.ActorRef;
+
+/** Messages to the orchestrator. A deadline is sent as the time that is left, because clocks differ. */
+public sealed interface OrchestratorMessage {
+    /**
+     * A node introduces itself, with the cluster that it remembers.
+     *
+     * @param member the address of its actor system
+     */
+    record Hello(NodeInfo node, String member, Optional<KnownCluster> known, ActorRef<RegistrarMessage> replyTo)
+            implements OrchestratorMessage, CborMessage {}
+
+    /** A change request. The response is an {@link OrchestratorReply}. */
+    record Change(
+            @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
+                    @JsonSubTypes({
+                        @Type(AdminCommand.CreateTable.class),
+                        @Type(AdminCommand.AlterTable.class),
+                        @Type(AdminCommand.SplitTable.class),
+                        @Type(AdminCommand.DropTable.class),
+                        @Type(AdminCommand.SetNodeWeight.class),
+                        @Type(AdminCommand.SetNodeZone.class),
+                        @Type(AdminCommand.DrainNode.class),
+                        @Type(AdminCommand.UndrainNode.class),
+                        @Type(AdminCommand.RemoveNode.class),
+                        @Type(AdminCommand.SetReplicas.class),
+                        @Type(AdminCommand.SetLearners.class),
+                        @Type(AdminCommand.MoveReplica.class),
+                        @Type(AdminCommand.CancelMove.class),
+                        @Type(AdminCommand.PreferPrimary.class),
+                        @Type(AdminCommand.Rebalance.class),
+                        @Type(AdminCommand.PauseBalancing.class),
+                        @Type(AdminCommand.RecoverPartition.class)
+                    })
+                    AdminCommand command,
+            RequestInfo request)
+            implements OrchestratorMessage, CborMessage {}
+
+    /**
+     * The sender of a request for a change.
+     *
+     * @param requestId identifies the request. It stays the same if the request is sent again, so that the change is
+     *     made only once
+     * @param again whether the request was sent before, perhaps to another orchestrator
+     */
+    record RequestInfo(String requestId, boolean again, long millisLeft, ActorRef<OrchestratorReply> replyTo) {}
+
+    /** The response is {@link OrchestratorReply.Status}. There is none before the orchestrator is active. */
+    record AskStatus(ActorRef<OrchestratorReply> replyTo) implements OrchestratorMessage, CborMessage {}
+
+    /** Reports new primaries. There is no response: a node repeats its reports until the topology shows them. */
+    record ReportPrimaries(List<PrimaryReport> reports) implements OrchestratorMessage, CborMessage {}
+
+    /** Stops the orchestrator, because another node takes over. */
+    record Stop() implements OrchestratorMessage, CborMessage {}
+
+    // Messages that the orchestrator sends to itself.
+
+    record Tick() implements OrchestratorMessage {}
+
+    record WindowPassed() implements OrchestratorMessage {}
+
+    record RetryNow() implements OrchestratorMessage {}
+
+    record LoadFinished(MetaStore.Loaded loaded) implements OrchestratorMessage {}
+
+    record RecentFinished(Topology topology, Optional<RecentRequests> recent) implements OrchestratorMessage {}
+
+    /** @param isGone false if the deadline of the command passed first */
+    record FormerReplicaGone(ChangeQueue.Waiting waiting, boolean isGone) implements OrchestratorMessage {}
+
+    record NodesChanged() implements OrchestratorMessage {}
+
+    record ReconcileNow() implements OrchestratorMessage {}
+
+    /** @param failure null if there was none */
+    record Reconciled(Reconciler.Actions actions, Throwable failure) implements OrchestratorMessage {}
+
+    record Performed(NodeId node, List<Declined> declined) implements OrchestratorMessage {}
+
+    record Reported(NodeId node, List<PartitionReport> reports) implements OrchestratorMessage {}
+
+    record WriteFinished(MetaStore.Written written) implements OrchestratorMessage {}
+
+    record ResolveFinished(MetaStore.Resolved resolved) implements OrchestratorMessage {}
+}

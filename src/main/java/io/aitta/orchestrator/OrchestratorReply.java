@@ -1,0 +1,53 @@
+package io.aitta.orchestrator;
+
+import io.aitta.config.CborMessage;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.Rejection;
+import io.aitta.topology.balancer.SpaceShortage;
+import java.util.List;
+import java.util.OptionalInt;
+
+/** The orchestrator's response to a request. */
+public sealed interface OrchestratorReply extends CborMessage {
+    /**
+     * The change is done. {@link OrchestratorClient} passes this response on when its node's {@link TopologyView} has
+     * reached the epoch too, unless the deadline comes first.
+     *
+     * @param epoch in which the change took effect
+     * @param partitionsNotReady the number of partitions of a new table that had no primary at the deadline
+     */
+    record Done(long epoch, int partitionsNotReady) implements OrchestratorReply {
+        /** The orchestrator's response. It does not wait for primaries: the client does. */
+        Done(long epoch) {
+            this(epoch, 0);
+        }
+    }
+
+    /** Nothing happened. */
+    record Rejected(ErrorReason reason, String message) implements OrchestratorReply {
+        public static Rejected of(Rejection rejection) {
+            return new Rejected(rejection.reason(), rejection.message());
+        }
+
+        /**
+         * Returns this rejection, or {@link Unknown} if an earlier orchestrator got the request too and may still
+         * execute it.
+         */
+        OrchestratorReply unless(boolean mayHaveHappened) {
+            return mayHaveHappened
+                    ? new Unknown("an earlier orchestrator may have made the change; this one rejects it: " + message)
+                    : this;
+        }
+    }
+
+    /** The change may have happened, or may still happen. */
+    record Unknown(String message) implements OrchestratorReply {}
+
+    /**
+     * @param movesPlanned the number of planned moves that have not started; empty before the first plan
+     * @param shortages the moves that are not planned for lack of disk space
+     */
+    record Status(OptionalInt movesPlanned, List<SpaceShortage> shortages) implements OrchestratorReply {
+        public static final Status UNKNOWN = new Status(OptionalInt.empty(), List.of());
+    }
+}

@@ -1,0 +1,353 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.orchestrator.Orchestrator.SharedState;
+import io.aitta.partition.replica.Declined;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Primary;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.reconciler.ClusterUsage;
+import io.aitta.topology.reconciler.PartitionReport;
+import io.aitta.topology.reconciler.Reconciler;
+import io.aitta.topology.reconciler.ReplicaCommand;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+
+/**
+ * Runs the {@link Reconciler}: gives it the topology, the nodes' states and the reports of the partitions that it
+ * watches, and executes its decisions. Used only by the orchestrator's thread. The reconciler itself runs on another
+ * thread, one decision at a time, because planning can take long.
+ *
+ * <p>Replica commands are sent even while a topology change is being written. When a replica of {@code _meta} moves,
+ * that write may be waiting for the command. If nothing is watched or has changed, it only measures the usage.
+ */
+final class ReconcilerLoop {
+    /** {@link Reconciler#decide}. Called by one thread at a time. */
+    interface Decider {
+        Reconciler.Actions decide(
+                Topology topology,
+                Set<NodeId> up,
+                Set<NodeId> unhealthy,
+                ClusterUsage usage,
+                Map<PartitionId, PartitionReport> reports,
+                long nowNanos,
+                long wallMillis);
+    }
+
+    /** How long a node may take to respond. */
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
+    /** How often the nodes are asked for reports on the watched partitions. */
+    private static final long ASK_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    /** The interval for a node that has just received commands. It gets no further commands earlier. */
+    private static final long ASK_AFTER_COMMANDS_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    /** The delay after a failure, and after changes that were rejected. */
+    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    /** How long a measurement is cached. */
+    private static final long USAGE_MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** Short, because a decision waits for the measurement. */
+    private static final Duration USAGE_TIMEOUT = Duration.ofMillis(500);
+
+    /**
+     * @param movesEnded when this changes, disks are measured again, because a finished move no longer reserves space
+     */
+    private record Measurement(CompletionStage<ClusterUsage> usage, Set<NodeId> nodes, long movesEnded, long atNanos) {}
+
+    private final SharedState shared;
+    private final ActorContext<OrchestratorMessage> context;
+    private final Decider decider;
+    private final Consumer<List<TopologyCommand>> writer;
+    private final Executor executor;
+
+    private Topology topology;
+    // The reports of the watched partitions.
+    private final Map<PartitionId, PartitionReport> reports = new HashMap<>();
+    // Watched partitions for which the node that was asked last is not the primary.
+    private final Set<PartitionId> unreported = new HashSet<>();
+    // The partitions that each node is being asked about. A node gets one request at a time.
+    private final Map<NodeId, Set<PartitionId>> asked = new HashMap<>();
+    private final Map<NodeId, Long> askAgainNanos = new HashMap<>();
+    private final Map<NodeId, Long> commandAgainNanos = new HashMap<>();
+    // Commands for nodes that are still busy with another request; for each partition only the newest.
+    private final Map<NodeId, Map<PartitionId, ReplicaCommand>> commands = new HashMap<>();
+    // Commands that were decided during a write. Only the newest of each kind is kept, because it includes the older
+    // ones.
+    private final Map<Class<?>, TopologyCommand> waiting = new LinkedHashMap<>();
+    // Null before the first decision.
+    private Reconciler.Actions last;
+    // Null before the first decision.
+    private Measurement measurement;
+    private boolean isNews = true;
+    private boolean isDeciding;
+    private boolean isWriting;
+    private long begunNanos;
+    private long notBeforeNanos = System.nanoTime();
+
+    /** @param writer writes commands to the topology, and then calls {@link #written} */
+    ReconcilerLoop(SharedState shared, Topology topology, Consumer<List<TopologyCommand>> writer) {
+        this.shared = shared;
+        context = shared.context;
+        this.topology = topology;
+        this.writer = writer;
+        decider = shared.newDecider.get();
+        executor = context.getSystem().dispatchers().lookup(DispatcherSelector.blocking());
+        schedule();
+    }
+
+    OrchestratorReply.Status status() {
+        return last == null
+                ? OrchestratorReply.Status.UNKNOWN
+                : new OrchestratorReply.Status(OptionalInt.of(last.planned()), last.shortages());
+    }
+
+    void topologyChanged(Topology now) {
+        topology = now;
+        onNews();
+    }
+
+    void onNews() {
+        isNews = true;
+        schedule();
+    }
+
+    /** @param changed whether the commands have changed the topology */
+    void written(boolean changed) {
+        isWriting = false;
+        if (!changed) {
+            notBeforeNanos = System.nanoTime() + PAUSE_NANOS;
+        }
+        write(List.of());
+        onNews();
+    }
+
+    /** Writes commands, or keeps them for the next write. Commands that are valid only for their epoch are not kept. */
+    private void write(List<TopologyCommand> decided) {
+        if (isWriting) {
+            decided.stream()
+                    .filter(command -> !(command instanceof TopologyCommand.BeginMoves
+                            || command instanceof TopologyCommand.BeginSplits
+                            || command instanceof TopologyCommand.ReportBalanced))
+                    .forEach(this::keep);
+            return;
+        }
+        var all = new ArrayList<>(waiting.values());
+        all.addAll(0, decided);
+        waiting.clear();
+        if (!all.isEmpty()) {
+            isWriting = true;
+            writer.accept(List.copyOf(all));
+        }
+    }
+
+    private void keep(TopologyCommand command) {
+        var kind = command instanceof TopologyCommand.ByAdmin byAdmin
+                ? byAdmin.command().getClass()
+                : command.getClass();
+        waiting.remove(kind);
+        waiting.put(kind, command);
+    }
+
+    /** Called when the next step is due. */
+    void onDue() {
+        ask();
+        long now = System.nanoTime();
+        if (nanosToDecision(now) == 0) {
+            decide(now);
+        }
+        schedule();
+    }
+
+    /** {@link Long#MAX_VALUE} if none is due. */
+    private long nanosToDecision(long now) {
+        if (isDeciding || !isNews && (last == null || last.wakeAtNanos() == Long.MAX_VALUE)) {
+            return Long.MAX_VALUE;
+        }
+        return Math.max(0, (isNews ? notBeforeNanos : last.wakeAtNanos()) - now);
+    }
+
+    private void schedule() {
+        long now = System.nanoTime();
+        long next = nanosToDecision(now);
+        for (NodeId node : requests().keySet()) {
+            if (!asked.containsKey(node)) {
+                next = Math.min(next, Math.max(0, nextRequestNanos(node, now) - now));
+            }
+        }
+        var message = new OrchestratorMessage.ReconcileNow();
+        if (next == Long.MAX_VALUE) {
+            shared.timers.cancel(message);
+        } else {
+            shared.timers.startSingleTimer(message, Duration.ofNanos(Math.max(next, TimeUnit.MILLISECONDS.toNanos(1))));
+        }
+    }
+
+    // ---- decisions ----------------------------------------------------------------------------------------------
+
+    private void decide(long now) {
+        isNews = false;
+        isDeciding = true;
+        begunNanos = now;
+        var up = new HashSet<>(shared.health.up());
+        up.removeIf(shared.health::hasHungDisk);
+        var unhealthy = new HashSet<>(up);
+        unhealthy.removeIf(node -> shared.health.faultOf(node).isEmpty());
+        reports.values().removeIf(report -> !up.contains(report.primary()));
+        var shown = topology;
+        var known = Map.copyOf(reports);
+        long wallMillis = System.currentTimeMillis();
+        context.pipeToSelf(
+                usage(up, now)
+                        .thenApplyAsync(
+                                usage -> decider.decide(shown, up, unhealthy, usage, known, now, wallMillis), executor),
+                OrchestratorMessage.Reconciled::new);
+    }
+
+    private CompletionStage<ClusterUsage> usage(Set<NodeId> nodes, long now) {
+        long movesEnded =
+                topology.moves().begun() - topology.moves().inProgress().size();
+        if (measurement == null
+                || !measurement.nodes().equals(nodes)
+                || measurement.movesEnded() != movesEnded
+                || now - measurement.atNanos() > USAGE_MAX_AGE_NANOS) {
+            var usage = shared.agents
+                    .usage(nodes, USAGE_TIMEOUT)
+                    .thenApply(reported -> reported.withDisks(reported.disks().withNoSpaceIfUnknown(nodes)));
+            measurement = new Measurement(usage, nodes, movesEnded, now);
+        }
+        return measurement.usage();
+    }
+
+    void onReconciled(OrchestratorMessage.Reconciled reconciled) {
+        isDeciding = false;
+        long now = System.nanoTime();
+        if (reconciled.failure() != null) {
+            context.getLog().error("Planning changes of replicas failed; trying again later", reconciled.failure());
+            notBeforeNanos = now + PAUSE_NANOS;
+            isNews = true;
+            schedule();
+            return;
+        }
+        // Limit planning to half of a thread's time, even if plans are large or the topology changes often.
+        notBeforeNanos = now + (now - begunNanos);
+        last = reconciled.actions();
+        reports.keySet().retainAll(last.watch());
+        unreported.retainAll(last.watch());
+        write(last.writes());
+        last.commands()
+                .forEach(adminCommand -> commands.computeIfAbsent(adminCommand.primary(), any -> new LinkedHashMap<>())
+                        .put(adminCommand.partition(), adminCommand));
+        ask();
+        schedule();
+    }
+
+    // ---- requests -----------------------------------------------------------------------------------------------
+
+    /** Sends due commands and requests to the nodes. A node with a request in flight gets no other. */
+    private void ask() {
+        long now = System.nanoTime();
+        commands.keySet().retainAll(shared.health.up());
+        requests().forEach((node, about) -> {
+            if (asked.containsKey(node) || now - nextRequestNanos(node, now) < 0) {
+                return;
+            }
+            asked.put(node, about);
+            var steps = commands.remove(node);
+            if (steps == null) {
+                askForReports(node);
+            } else {
+                context.pipeToSelf(
+                        shared.agents.perform(node, List.copyOf(steps.values()), REQUEST_TIMEOUT),
+                        (declined, failure) ->
+                                new OrchestratorMessage.Performed(node, failure == null ? declined : List.of()));
+            }
+        });
+    }
+
+    private long nextRequestNanos(NodeId node, long now) {
+        var notBefore = commands.containsKey(node) ? commandAgainNanos : askAgainNanos;
+        return notBefore.getOrDefault(node, now);
+    }
+
+    /**
+     * The partitions to ask each node about. A watched partition's primary is asked, or all of its nodes if there is
+     * none.
+     */
+    private Map<NodeId, Set<PartitionId>> requests() {
+        var requests = new LinkedHashMap<NodeId, Set<PartitionId>>();
+        commands.forEach((node, steps) -> requests.put(node, new HashSet<>(steps.keySet())));
+        if (last == null || last.watch().isEmpty()) {
+            return requests;
+        }
+        var up = shared.health.up();
+        for (PartitionId id : last.watch()) {
+            PartitionInfo partition = topology.partition(id).orElse(null);
+            if (partition == null) {
+                continue;
+            }
+            Optional<NodeId> primary = Optional.ofNullable(reports.get(id))
+                    .map(PartitionReport::primary)
+                    .or(() -> partition.primary().map(Primary::node))
+                    .filter(node -> up.contains(node) && !unreported.contains(id));
+            Stream<NodeId> holders = partition.replicas().stream().map(ReplicaInfo::node);
+            primary.map(Stream::of).orElse(holders.filter(up::contains)).forEach(node -> requests.computeIfAbsent(
+                            node, any -> new HashSet<>())
+                    .add(id));
+        }
+        return requests;
+    }
+
+    void onPerformed(NodeId node, List<Declined> declined) {
+        declined.forEach(rejection ->
+                context.getLog().debug("Node {} has not done {}: {}", node, rejection.command(), rejection.message()));
+        askForReports(node);
+        long next = System.nanoTime() + ASK_AFTER_COMMANDS_NANOS;
+        askAgainNanos.put(node, next);
+        commandAgainNanos.put(node, next);
+    }
+
+    private void askForReports(NodeId node) {
+        askAgainNanos.put(node, System.nanoTime() + ASK_NANOS);
+        context.pipeToSelf(
+                shared.agents.reports(node, asked.get(node), REQUEST_TIMEOUT),
+                (found, failure) -> new OrchestratorMessage.Reported(node, failure == null ? found : List.of()));
+    }
+
+    void onReported(NodeId node, List<PartitionReport> found) {
+        Set<PartitionId> about = asked.remove(node);
+        for (PartitionId id : about) {
+            PartitionReport old = reports.get(id);
+            if (old == null || old.primary().equals(node)) {
+                reports.remove(id);
+                unreported.add(id);
+            }
+        }
+        for (PartitionReport report : found) {
+            PartitionReport other = reports.get(report.partition());
+            if (other == null || !other.term().isNewerThan(report.term())) {
+                reports.put(report.partition(), report);
+            }
+            unreported.remove(report.partition());
+        }
+        askAgainNanos.keySet().retainAll(shared.health.up());
+        commandAgainNanos.keySet().retainAll(shared.health.up());
+        onNews();
+    }
+}

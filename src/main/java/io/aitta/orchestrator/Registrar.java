@@ -1,0 +1,203 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.topology.Topology;
+import io.aitta.topology.membership.KnownCluster;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.DispatcherSelector;
+import org.apache.pekko.actor.typed.PostStop;
+import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+
+/**
+ * Registers its node with the orchestrator, and learns which cluster the node belongs to. It resends its hello until it
+ * gets a response, and only occasionally after that. It registers again when the orchestrator has moved, because a new
+ * one needs all hellos, and when the topology no longer lists this node.
+ *
+ * <p>It learns from the welcome and from the topology which nodes hold {@code _meta}, and stores that on disk before
+ * notifying the rest of the node.
+ */
+final class Registrar extends AbstractBehavior<RegistrarMessage> {
+    private static final int INTERVAL_FACTOR_WHEN_WELCOMED = 10;
+    private static final Duration WRITE_RETRY = Duration.ofSeconds(1);
+
+    private final TimerScheduler<RegistrarMessage> timers;
+    private final Orchestrator.Node node;
+    private final String member;
+    private final ActorRef<OrchestratorMessage> orchestrator;
+    private final Duration helloInterval;
+    private final List<AutoCloseable> subscriptions;
+    // The version on disk.
+    private Optional<KnownCluster> known;
+    // The newest version. It is on disk too, unless it is being written.
+    private KnownCluster learned;
+    // The members of _meta in the last topology; null before the first one.
+    private KnownCluster seen;
+    private boolean isListed;
+    private Optional<NodeId> orchestratorNode;
+    private boolean isWriting;
+    private boolean isWelcomed;
+
+    /** @param member the address of this actor system */
+    static Behavior<RegistrarMessage> create(
+            Orchestrator.Node node, String member, ActorRef<OrchestratorMessage> orchestrator, Duration helloInterval) {
+        return Behaviors.setup(context -> Behaviors.withTimers(
+                timers -> new Registrar(context, timers, node, member, orchestrator, helloInterval)));
+    }
+
+    private Registrar(
+            ActorContext<RegistrarMessage> context,
+            TimerScheduler<RegistrarMessage> timers,
+            Orchestrator.Node node,
+            String member,
+            ActorRef<OrchestratorMessage> orchestrator,
+            Duration helloInterval) {
+        super(context);
+        this.timers = timers;
+        this.node = node;
+        this.member = member;
+        this.orchestrator = orchestrator;
+        this.helloInterval = helloInterval;
+        known = node.clusterFile().knownCluster();
+        learned = known.orElse(null);
+        orchestratorNode = node.health().oldest();
+        var self = context.getSelf();
+        subscriptions = List.of(
+                node.health().subscribe(() -> self.tell(new RegistrarMessage.NodesChanged())),
+                node.view().subscribe(topology -> self.tell(new RegistrarMessage.TopologySeen(topology))));
+        sayHello();
+    }
+
+    @Override
+    public Receive<RegistrarMessage> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(RegistrarMessage.SayHello.class, message -> sayHello())
+                .onMessage(RegistrarMessage.Welcome.class, this::onWelcome)
+                .onMessage(RegistrarMessage.NodesChanged.class, changed -> onNodesChanged())
+                .onMessage(RegistrarMessage.TopologySeen.class, seen -> onTopology(seen.topology()))
+                .onMessage(RegistrarMessage.Remembered.class, this::onRemembered)
+                .onMessage(RegistrarMessage.RememberAgain.class, message -> {
+                    write();
+                    return this;
+                })
+                .onMessage(
+                        RegistrarMessage.JoinRejected.class,
+                        message -> rejected(message.reason().name(), message.message()))
+                .onSignal(PostStop.class, signal -> {
+                    for (AutoCloseable subscription : subscriptions) {
+                        subscription.close();
+                    }
+                    return this;
+                })
+                .build();
+    }
+
+    private Behavior<RegistrarMessage> sayHello() {
+        orchestrator.tell(new OrchestratorMessage.Hello(
+                node.info(), member, known, getContext().getSelf()));
+        timers.startSingleTimer(new RegistrarMessage.SayHello(), helloInterval);
+        return this;
+    }
+
+    private Behavior<RegistrarMessage> onWelcome(RegistrarMessage.Welcome welcome) {
+        timers.startSingleTimer(
+                new RegistrarMessage.SayHello(), helloInterval.multipliedBy(INTERVAL_FACTOR_WHEN_WELCOMED));
+        KnownCluster cluster = welcome.cluster();
+        if (learned == null || !cluster.clusterId().equals(learned.clusterId()) || cluster.isNewerThan(learned)) {
+            learn(cluster);
+        } else if (!isWelcomed && !isWriting) {
+            isWelcomed = true;
+            node.onWelcome().accept(learned);
+        }
+        return this;
+    }
+
+    private Behavior<RegistrarMessage> onNodesChanged() {
+        var before = orchestratorNode;
+        orchestratorNode = node.health().oldest();
+        return orchestratorNode.equals(before) ? this : sayHello();
+    }
+
+    /** Stores new members of {@code _meta}. A node without a cluster waits for its welcome first. */
+    private Behavior<RegistrarMessage> onTopology(Topology topology) {
+        if (topology.partition(PartitionId.META).isEmpty()) {
+            return this;
+        }
+        var cluster = KnownCluster.of(topology);
+        // If epochs were missed, _meta may have moved away and back in between.
+        boolean isUnchanged = seen != null
+                && cluster.asOf().equals(seen.asOf().next())
+                && cluster.meta().equals(seen.meta());
+        seen = cluster;
+        if (!isUnchanged && learned != null && cluster.isNewerThan(learned)) {
+            learn(cluster);
+        }
+        boolean wasListed = isListed;
+        isListed = topology.node(node.info().id())
+                .filter(listed -> listed.incarnation().equals(node.info().incarnation()))
+                .isPresent();
+        return wasListed && !isListed ? sayHello() : this;
+    }
+
+    private void learn(KnownCluster cluster) {
+        learned = cluster;
+        if (!isWriting) {
+            write();
+        }
+    }
+
+    /** Writes the newest version. Writes are serialized, so that an older version never overwrites a newer one. */
+    private void write() {
+        isWriting = true;
+        KnownCluster cluster = learned;
+        var blocking = getContext().getSystem().dispatchers().lookup(DispatcherSelector.blocking());
+        getContext()
+                .pipeToSelf(
+                        CompletableFuture.runAsync(() -> node.clusterFile().remember(cluster), blocking),
+                        (done, failure) -> new RegistrarMessage.Remembered(cluster, failure));
+    }
+
+    private Behavior<RegistrarMessage> onRemembered(RegistrarMessage.Remembered message) {
+        if (message.failure() != null) {
+            return cannotRemember(message.failure());
+        }
+        isWriting = false;
+        isWelcomed = true;
+        known = Optional.of(message.cluster());
+        node.onWelcome().accept(message.cluster());
+        if (learned != message.cluster()) {
+            write();
+        }
+        return this;
+    }
+
+    /**
+     * Retries after a disk error, because the disk may only be temporarily full. Other failures are fatal: the files
+     * are corrupt or belong to another cluster.
+     */
+    private Behavior<RegistrarMessage> cannotRemember(Throwable thrown) {
+        Throwable failure = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+        if (!(failure instanceof UncheckedIOException)) {
+            return rejected("CANNOT_REMEMBER", failure.getMessage());
+        }
+        getContext().getLog().warn("{}; trying again", failure.getMessage());
+        timers.startSingleTimer(new RegistrarMessage.RememberAgain(), WRITE_RETRY);
+        return this;
+    }
+
+    private Behavior<RegistrarMessage> rejected(String reason, String message) {
+        node.onRejected().accept(reason, message);
+        return Behaviors.stopped();
+    }
+}

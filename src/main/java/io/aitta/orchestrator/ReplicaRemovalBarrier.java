@@ -1,0 +1,85 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.orchestrator.ChangeQueue.Waiting;
+import io.aitta.orchestrator.Orchestrator.SharedState;
+import io.aitta.orchestrator.OrchestratorMessage.FormerReplicaGone;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Topology;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Delays an admin command that adds a replica to a node until the node has removed the data of the replica it held
+ * before. Operators remove a replica and add it again to replace corrupt data. The node learns of both changes from the
+ * topology, maybe at the same time, and would otherwise keep the data. Not thread-safe.
+ */
+final class ReplicaRemovalBarrier {
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
+    private static final Executor RETRY_DELAY = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS);
+
+    private final SharedState shared;
+    /** Request ids of commands that no longer have to wait. An id is removed when its command is processed again. */
+    private final Set<String> gone = new HashSet<>();
+
+    ReplicaRemovalBarrier(SharedState shared) {
+        this.shared = shared;
+    }
+
+    /**
+     * Returns whether the command has to wait. In this case, the orchestrator gets a {@link FormerReplicaGone} when the
+     * command can continue or its deadline has passed.
+     */
+    boolean delays(Waiting waiting, Topology topology) {
+        if (gone.remove(waiting.requestId())
+                || !(waiting.change().command() instanceof AdminCommand.MoveReplica move)) {
+            return false;
+        }
+        Optional<PartitionInfo> partition = topology.partition(move.table(), move.partition());
+        boolean isNew = partition.isPresent()
+                && move.to().isPresent()
+                && !partition.get().isHeldBy(move.to().get());
+        if (isNew) {
+            shared.context.pipeToSelf(
+                    awaitGone(move.to().get(), partition.get().id(), waiting),
+                    (isGone, failure) -> new FormerReplicaGone(waiting, failure == null && isGone));
+        }
+        return isNew;
+    }
+
+    /**
+     * Waits until the node has removed its former replica. The result is false if the deadline of the command passes
+     * before.
+     */
+    private CompletionStage<Boolean> awaitGone(NodeId node, PartitionId partition, Waiting waiting) {
+        return shared.agents.describe(node, Set.of(partition), RESPONSE_TIMEOUT).thenCompose(result -> {
+            // A node that is up and does not respond may still have the data.
+            boolean isGone = result.map(response -> response.replicas().isEmpty())
+                    .orElseGet(() -> !shared.health.up().contains(node));
+            if (isGone || waiting.isLate(System.nanoTime())) {
+                return CompletableFuture.completedFuture(isGone);
+            }
+            return CompletableFuture.runAsync(() -> {}, RETRY_DELAY)
+                    .thenCompose(paused -> awaitGone(node, partition, waiting));
+        });
+    }
+
+    void onGone(FormerReplicaGone result) {
+        if (result.isGone()) {
+            gone.add(result.waiting().requestId());
+            shared.queue.putBack(result.waiting());
+        } else {
+            ChangeQueue.rejectLate(
+                    result.waiting().change(),
+                    "the node is still removing the data of the replica that it held before");
+        }
+    }
+}

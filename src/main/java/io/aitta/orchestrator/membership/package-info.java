@@ -1,5 +1,0 @@
-/**
- * The pure rules of cluster membership: how starting nodes join a cluster or bootstrap a new one, what they persist
- * about it, and which unreachable nodes are downed. Start at {@link io.aitta.orchestrator.membership.SeedElection}.
- */
-package io.aitta.orchestrator.membership;

@@ -1,6 +1,0 @@
-/**
- * Executes moves and primary transfers. Start at {@link io.aitta.orchestrator.reconciler.Reconciler}, which turns the
- * reports of replica groups into commands for their primaries and for the topology.
- * {@link io.aitta.orchestrator.reconciler.MoveSteps} has the steps of a move.
- */
-package io.aitta.orchestrator.reconciler;

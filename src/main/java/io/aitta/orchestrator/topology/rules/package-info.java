@@ -1,5 +1,0 @@
-/**
- * The state machine of the topology: validates a command, and returns the next topology or a rejection.
- * Start at {@link io.aitta.orchestrator.topology.rules.TopologyState}.
- */
-package io.aitta.orchestrator.topology.rules;

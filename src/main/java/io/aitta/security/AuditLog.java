@@ -1,0 +1,92 @@
+package io.aitta.security;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.TextFormat;
+import io.aitta.common.HostPort;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.pekko.http.javadsl.model.AttributeKeys;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Logs administrative requests and rejected requests to the logger {@code aitta.audit}, one line each, without tokens,
+ * keys or values. It logs at most {@link #REJECTIONS_A_SECOND} rejections per second, so that rejected clients cannot
+ * fill the disk, and reports how many it suppressed. Thread-safe.
+ */
+public final class AuditLog {
+    public static final String LOGGER = "aitta.audit";
+    static final int REJECTIONS_A_SECOND = 50;
+    private static final int MAX_DETAIL = 400;
+    private static final Logger log = LoggerFactory.getLogger(LOGGER);
+
+    private final AtomicLong second = new AtomicLong();
+    private final AtomicInteger rejections = new AtomicInteger();
+
+    /**
+     * Logs an administrative request.
+     *
+     * @param from the caller's address
+     * @param action such as {@code grpc Admin/DropTable}
+     * @param detail the request as {@link #text} returns it. It is shortened, and special characters are replaced
+     * @param outcome {@code done}, or the reason of the failure
+     */
+    public void requested(String who, String from, String action, String detail, String outcome) {
+        log.info(
+                "requested: who={} from={} action=\"{}\" outcome={} detail=\"{}\"",
+                who,
+                from,
+                plain(action),
+                outcome,
+                plain(detail));
+    }
+
+    /** Returns the address of a caller; {@code -} if it is not known. */
+    public static String from(HttpRequest request) {
+        return request.getAttribute(AttributeKeys.remoteAddress)
+                .flatMap(address -> address.getAddress().map(ip -> HostPort.of(ip.getHostAddress(), address.getPort())))
+                .orElse("-");
+    }
+
+    /** Returns an administrative request as one line of text. Such requests have no keys or values. */
+    public static String text(Message request) {
+        return TextFormat.printer()
+                .printToString(request)
+                .replaceAll("\\s+", " ")
+                .strip();
+    }
+
+    /**
+     * Logs a rejected request.
+     *
+     * @param who {@code -} if the caller is unknown
+     * @param reason a stable, machine-readable code
+     * @param why a human-readable reason
+     */
+    public void rejected(String who, String from, String action, String reason, String why) {
+        long now = System.nanoTime() / 1_000_000_000;
+        long last = second.get();
+        if (last != now && second.compareAndSet(last, now)) {
+            int leftOut = rejections.getAndSet(0) - REJECTIONS_A_SECOND;
+            if (leftOut > 0) {
+                log.warn("rejected: {} more requests, not logged one by one", leftOut);
+            }
+        }
+        if (rejections.incrementAndGet() <= REJECTIONS_A_SECOND) {
+            log.warn(
+                    "rejected: who={} from={} action=\"{}\" reason={} detail=\"{}\"",
+                    who,
+                    from,
+                    plain(action),
+                    reason,
+                    plain(why));
+        }
+    }
+
+    /** Truncates a string, and replaces line breaks and other special characters. */
+    private static String plain(String text) {
+        String cut = text.length() <= MAX_DETAIL ? text : text.substring(0, MAX_DETAIL) + "...";
+        return cut.replaceAll("[^\\x20-\\x7e]", "?").replace('"', '\'');
+    }
+}

@@ -1,0 +1,34 @@
+package io.aitta.security;
+
+/** Authenticates and authorizes the requests of all ports. Thread-safe, never blocks. */
+@FunctionalInterface
+public interface Authorizer {
+    /** Allows all requests. Used if no tokens are configured. */
+    Authorizer OPEN = authorization -> new Principal() {
+        @Override
+        public String name() {
+            return "anyone";
+        }
+
+        @Override
+        public void requireKnown() {}
+
+        @Override
+        public void require(Role role, String table) {}
+
+        @Override
+        public void requireEverywhere(Role role) {}
+
+        @Override
+        public void requireScripts() {}
+    };
+
+    /**
+     * Returns the caller of a request.
+     *
+     * @param authorization the value of the header {@code authorization}, such as {@code Bearer TOKEN}; null if it is
+     *     missing
+     * @throws AccessDenied if there is no token, or it is unknown
+     */
+    Principal caller(String authorization);
+}

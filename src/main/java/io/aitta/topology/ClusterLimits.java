@@ -1,0 +1,25 @@
+package io.aitta.topology;
+
+import java.util.ArrayList;
+import java.util.Collection;
+
+/** The limits that bound the size of a topology. */
+public final class ClusterLimits {
+    public static final int MAX_TABLES = 1_000;
+    /** The maximum number of partitions of all tables. */
+    public static final int MAX_PARTITIONS_OF_CLUSTER = 32_768;
+    /** The maximum number of wanted voters and learners of all partitions. */
+    public static final int MAX_REPLICAS_OF_CLUSTER = 131_072;
+
+    private ClusterLimits() {}
+
+    /** Whether the cluster stays within its limits if the table, which may be a new one, is as given. */
+    public static boolean allow(Collection<TableInfo> tables, TableInfo table) {
+        var all = new ArrayList<>(tables);
+        all.removeIf(other -> other.name().equals(table.name()));
+        all.add(table);
+        return all.size() <= MAX_TABLES
+                && all.stream().mapToLong(TableInfo::partitionsWanted).sum() <= MAX_PARTITIONS_OF_CLUSTER
+                && all.stream().mapToLong(TableInfo::totalReplicasWanted).sum() <= MAX_REPLICAS_OF_CLUSTER;
+    }
+}

@@ -1,0 +1,159 @@
+package io.aitta.topology;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
+import io.aitta.common.ApiEnums;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.MoveRecord;
+import io.aitta.proto.v1.Migration;
+import io.aitta.proto.v1.MigrationPhase;
+import io.aitta.proto.v1.MoveCause;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * A change of one partition's replicas: it adds a replica, removes one, or replaces one by another.
+ * A partition has at most one at a time. Its steps are not stored, because the next step follows from the group's
+ * membership ({@code MoveSteps}). So any orchestrator can continue a move that another one has begun.
+ *
+ * <p>While the move is in progress, the partition's replicas include both {@code to} and {@code from}.
+ */
+public final class Move extends RecordView<MoveRecord> {
+    /** The last phases of a move. Their names are those of {@link MigrationPhase}. */
+    public enum Outcome {
+        DONE,
+        /** The move was cancelled by an admin command. */
+        CANCELLED,
+        /** The move was cancelled because it could not be finished. */
+        FAILED
+    }
+
+    private final Optional<NodeId> to;
+    private final Optional<NodeId> from;
+
+    Move(MoveRecord record) {
+        super(record);
+        to = nodeOrNone(message().getTo());
+        from = nodeOrNone(message().getFrom());
+        if (id() <= 0 || to.equals(from)) {
+            throw new IllegalArgumentException("not a move: " + this);
+        }
+    }
+
+    /** @param id above 0 and unique in the cluster */
+    public static Move begun(long id, PlannedMove plan, long nowMillis) {
+        var record = MoveRecord.newBuilder().setTableEpoch(plan.partition().tableEpoch());
+        record.getMigrationBuilder()
+                .setId(id)
+                .setTable(plan.partition().table())
+                .setPartition(plan.partition().partition())
+                .setTo(plan.to().map(NodeId::value).orElse(""))
+                .setFrom(plan.from().map(NodeId::value).orElse(""))
+                .setLearner(plan.to().isPresent() && plan.role() == ReplicaInfo.Role.LEARNER)
+                .setCause(plan.cause())
+                .setStartedMillis(nowMillis);
+        return new Move(record.build());
+    }
+
+    public Migration message() {
+        return record.getMigration();
+    }
+
+    public long id() {
+        return message().getId();
+    }
+
+    public PartitionId partition() {
+        return new PartitionId(
+                message().getTable(), record.getTableEpoch(), message().getPartition());
+    }
+
+    /** The node that gets a replica; present if {@link #from} is empty. */
+    public Optional<NodeId> to() {
+        return to;
+    }
+
+    /** The node that loses its replica. */
+    public Optional<NodeId> from() {
+        return from;
+    }
+
+    /** The final role of the new replica; meaningless if there is none. */
+    public ReplicaInfo.Role role() {
+        return message().getLearner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
+    }
+
+    public MoveCause cause() {
+        return message().getCause();
+    }
+
+    /** Whether it is being cancelled: {@link #to} is removed, and {@link #from} stays. */
+    public boolean cancelling() {
+        return message().getPhase() == MigrationPhase.MIGRATION_PHASE_ROLLING_BACK;
+    }
+
+    /** @throws IllegalArgumentException if the move is in progress */
+    public Outcome outcome() {
+        return Outcome.valueOf(ApiEnums.shortName(message().getPhase()));
+    }
+
+    /** The {@link PartitionInfo#replicasWanted} to restore if the move is cancelled or fails. */
+    public OptionalInt replicasBefore() {
+        return record.hasReplicasBefore() ? OptionalInt.of(record.getReplicasBefore()) : OptionalInt.empty();
+    }
+
+    public Move withReplicasBefore(OptionalInt before) {
+        var next = record.toBuilder().clearReplicasBefore();
+        before.ifPresent(next::setReplicasBefore);
+        return new Move(next.build());
+    }
+
+    public Move cancelled() {
+        var next = record.toBuilder();
+        next.getMigrationBuilder().setPhase(MigrationPhase.MIGRATION_PHASE_ROLLING_BACK);
+        return new Move(next.build());
+    }
+
+    public Move finished(Outcome outcome, String why, long nowMillis) {
+        var next = record.toBuilder();
+        next.getMigrationBuilder()
+                .setPhase(ApiEnums.of(MigrationPhase.class, outcome.name()))
+                .setPercent(outcome == Outcome.DONE ? 100 : 0)
+                .setMessage(why)
+                .setEndedMillis(nowMillis);
+        return new Move(next.build());
+    }
+
+    /**
+     * The partition after this move. The new replica gets the place of the old one in the order of preference.
+     *
+     * @param isDone whether the move was done, and not cancelled
+     */
+    public PartitionInfo ended(PartitionInfo before, boolean isDone) {
+        if (!isDone) {
+            return to.map(before::without).orElse(before);
+        }
+        PartitionInfo after = before;
+        if (to.isPresent()) {
+            after = after.withRole(new ReplicaInfo(to.get(), role()));
+        }
+        if (from.isPresent()) {
+            after = after.without(from.get());
+        }
+        if (to.isPresent() && from.isPresent()) {
+            List<NodeId> order =
+                    before.replicas().stream().map(ReplicaInfo::node).toList();
+            after = after.withOrder(to.get(), Math.min(order.indexOf(from.get()), order.indexOf(to.get())));
+        }
+        boolean isOfLearner = to.isPresent()
+                ? role() == ReplicaInfo.Role.LEARNER
+                : from.filter(before.learners()::contains).isPresent();
+        if (isOfLearner && cause() == MOVE_CAUSE_MANUAL) {
+            return after.withKeepsLearners(true);
+        }
+        // The partition follows the table's learner counts again, so the planner can replace the removed learner.
+        return isOfLearner && to.isEmpty() ? after.withKeepsLearners(false) : after;
+    }
+}

@@ -1,0 +1,132 @@
+package io.aitta.topology;
+
+import io.aitta.common.HostPort;
+import io.aitta.common.NodeId;
+import io.aitta.proto.record.v1.NodeRecord;
+import io.aitta.proto.v1.Node;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** A node of the cluster. */
+public final class NodeInfo extends RecordView<NodeRecord> {
+    public static final int MAX_WEIGHT = 10_000;
+
+    private final NodeId id;
+
+    public NodeInfo(NodeRecord record) {
+        super(record);
+        id = new NodeId(message().getId());
+        if (incarnation().isEmpty()) {
+            throw new IllegalArgumentException("node " + id + " has no incarnation");
+        }
+        if (weight() < 0 || weight() > MAX_WEIGHT) {
+            throw new IllegalArgumentException("weight " + weight() + " of node " + id + " is not 0 to " + MAX_WEIGHT);
+        }
+    }
+
+    /** A node as it describes itself, without a Redis port. */
+    public static NodeInfo unregistered(
+            NodeId id,
+            String incarnation,
+            String host,
+            int grpcPort,
+            int clusterPort,
+            int httpPort,
+            String zone,
+            int weight) {
+        var node = Node.newBuilder()
+                .setId(id.value())
+                .setGrpcEndpoint(HostPort.of(host, grpcPort))
+                .setClusterEndpoint(HostPort.of(host, clusterPort))
+                .setHttpEndpoint(HostPort.of(host, httpPort))
+                .setZone(zone)
+                .setWeight(weight);
+        return new NodeInfo(NodeRecord.newBuilder()
+                .setNode(node)
+                .setIncarnation(incarnation)
+                .build());
+    }
+
+    public Node message() {
+        return record.getNode();
+    }
+
+    public NodeId id() {
+        return id;
+    }
+
+    public String incarnation() {
+        return record.getIncarnation();
+    }
+
+    /** Nodes that are likely to fail together share a zone. */
+    public String zone() {
+        return message().getZone();
+    }
+
+    /** Its share of replicas relative to others; 0: none. */
+    public int weight() {
+        return message().getWeight();
+    }
+
+    /** Whether its replicas are moved elsewhere, and it gets no new ones. */
+    public boolean draining() {
+        return message().getDraining();
+    }
+
+    /** Whether it is lost for good: its replicas count as lost, and it is removed when all are replaced. */
+    public boolean lost() {
+        return message().getLost();
+    }
+
+    /** The node that should get its replicas, as far as the placement rules allow; only while draining. */
+    public Optional<NodeId> replacedBy() {
+        return nodeOrNone(message().getReplacedBy());
+    }
+
+    public NodeInfo withRedisEndpoint(String endpoint) {
+        return with(next -> next.getNodeBuilder().setRedisEndpoint(endpoint));
+    }
+
+    /** Overrides the node's own weight. */
+    public NodeInfo withWeight(int weight) {
+        return with(next -> next.setWeightOverridden(true).getNodeBuilder().setWeight(weight));
+    }
+
+    /** Overrides the node's own zone. */
+    public NodeInfo withZone(String zone) {
+        return with(next -> next.setZoneOverridden(true).getNodeBuilder().setZone(zone));
+    }
+
+    public NodeInfo drained(Optional<NodeId> replacedBy) {
+        String replacement = replacedBy.map(NodeId::value).orElse("");
+        return with(next -> next.getNodeBuilder().setDraining(true).setReplacedBy(replacement));
+    }
+
+    public NodeInfo undrained() {
+        return with(next -> next.getNodeBuilder().clearDraining().clearLost().clearReplacedBy());
+    }
+
+    public NodeInfo declaredLost() {
+        return with(next -> next.getNodeBuilder().setDraining(true).setLost(true));
+    }
+
+    /** With what administrators have set for {@code known}, which outlives a node's own settings. */
+    public NodeInfo withOverridesOf(NodeInfo known) {
+        NodeInfo node = known.record.getWeightOverridden() ? withWeight(known.weight()) : this;
+        node = known.record.getZoneOverridden() ? node.withZone(known.zone()) : node;
+        node = known.draining() ? node.drained(known.replacedBy()) : node;
+        return known.lost() ? node.declaredLost() : node;
+    }
+
+    private NodeInfo with(Consumer<NodeRecord.Builder> change) {
+        var next = record.toBuilder();
+        change.accept(next);
+        return new NodeInfo(next.build());
+    }
+
+    /** Whether the node's weight and overrides allow replicas to be placed on it. */
+    public boolean takesReplicas() {
+        return weight() > 0 && !draining() && !lost();
+    }
+}

@@ -1,0 +1,257 @@
+package io.aitta.topology;
+
+import io.aitta.common.KeyHash;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.PartitionRecord;
+import io.aitta.proto.v1.Partition;
+import io.aitta.proto.v1.Role;
+import io.aitta.raft.Term;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** A partition with its replicas. */
+public final class PartitionInfo extends RecordView<PartitionRecord> {
+    // Read from the record once, because routing and planning use them all the time.
+    private final PartitionId id;
+    private final List<ReplicaInfo> replicas;
+
+    PartitionInfo(PartitionRecord record) {
+        super(record);
+        id = new PartitionId(
+                message().getTable(), record.getTableEpoch(), message().getPartition());
+        replicas = message().getReplicasList().stream().map(ReplicaInfo::of).toList();
+        var nodes = new HashSet<NodeId>();
+        for (ReplicaInfo replica : replicas) {
+            if (!nodes.add(replica.node())) {
+                throw new IllegalArgumentException("partition " + id + " has two replicas on node " + replica.node());
+            }
+        }
+        if (nodes.isEmpty()) {
+            throw new IllegalArgumentException("partition " + id + " has no replicas");
+        }
+    }
+
+    /** A new partition with all slots, and without a primary. */
+    public static PartitionInfo bootstrapped(PartitionId id, List<NodeId> voters) {
+        var record = PartitionRecord.newBuilder().setTableEpoch(id.tableEpoch());
+        record.getPartitionBuilder()
+                .setTable(id.table())
+                .setPartition(id.partition())
+                .setLastSlot(KeyHash.SLOTS - 1);
+        return placed(record, voters.stream().map(ReplicaInfo::voter).toList(), voters, Optional.empty());
+    }
+
+    public Partition message() {
+        return record.getPartition();
+    }
+
+    public PartitionId id() {
+        return id;
+    }
+
+    public SlotRange slots() {
+        return new SlotRange(message().getFirstSlot(), message().getLastSlot());
+    }
+
+    /** In order of election preference; at least one, no node twice. */
+    public List<ReplicaInfo> replicas() {
+        return replicas;
+    }
+
+    /**
+     * The first voters, in their order. Empty once one of them was removed: its node might come back without its data,
+     * and must not bootstrap the group again.
+     */
+    public List<NodeId> initialVoters() {
+        return record.getInitialVotersList().stream()
+                .map(position -> replicas.get(position).node())
+                .toList();
+    }
+
+    /** The last reported primary, one of the replicas. It may have changed since. */
+    public Optional<Primary> primary() {
+        return record.hasPrimary()
+                ? Optional.of(
+                        new Primary(term(), replicas.get(record.getPrimary()).node()))
+                : Optional.empty();
+    }
+
+    /**
+     * The newest term with a reported primary, even if that primary was removed; 0: none. A replica that comes back
+     * without its data ignores primaries of earlier terms.
+     */
+    public Term term() {
+        return new Term(message().getTerm());
+    }
+
+    /** The number of voters, if an administrator has added or removed one; 0: as many as the table wants. */
+    public int replicasWanted() {
+        return message().getReplicasWanted();
+    }
+
+    public boolean recovering() {
+        return record.getRecovering();
+    }
+
+    /** The partition from which this one is being split. A split is over when the child has reported a primary. */
+    public Optional<PartitionId> splittingFrom() {
+        return message().hasParent() && message().getTerm() == 0
+                ? Optional.of(id.sibling(message().getParent()))
+                : Optional.empty();
+    }
+
+    public boolean keepsLearners() {
+        return record.getKeepsLearners();
+    }
+
+    public NodeId preferredPrimary() {
+        return replicas.get(0).node();
+    }
+
+    public List<NodeId> voters() {
+        return withRole(ReplicaInfo.Role.VOTER);
+    }
+
+    public List<NodeId> learners() {
+        return withRole(ReplicaInfo.Role.LEARNER);
+    }
+
+    public boolean isHeldBy(NodeId node) {
+        for (ReplicaInfo replica : replicas) {
+            if (replica.node().equals(node)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** @param reported has a newer term than all earlier reports */
+    public PartitionInfo withPrimary(Primary reported) {
+        var next = record.toBuilder();
+        next.getPartitionBuilder().setTerm(reported.term().value());
+        return placed(next, replicas, initialVoters(), Optional.of(reported));
+    }
+
+    public PartitionInfo withSlots(SlotRange slots) {
+        var next = record.toBuilder();
+        next.getPartitionBuilder().setFirstSlot(slots.first()).setLastSlot(slots.last());
+        return new PartitionInfo(next.build());
+    }
+
+    /** A partition that is split from this one. Its initial voters may vote before they have its data. */
+    PartitionInfo child(int number, SlotRange slots) {
+        var next = record.toBuilder();
+        next.getPartitionBuilder()
+                .setPartition(number)
+                .setParent(id.partition())
+                .clearTerm();
+        return placed(next, replicas, voters(), Optional.empty()).withSlots(slots);
+    }
+
+    public PartitionInfo withReplicasWanted(int wanted) {
+        var next = record.toBuilder();
+        next.getPartitionBuilder().setReplicasWanted(wanted);
+        return new PartitionInfo(next.build());
+    }
+
+    public PartitionInfo withKeepsLearners(boolean keeps) {
+        return new PartitionInfo(record.toBuilder().setKeepsLearners(keeps).build());
+    }
+
+    public PartitionInfo withRecovering(boolean recovering) {
+        return new PartitionInfo(record.toBuilder().setRecovering(recovering).build());
+    }
+
+    /** With one more replica, the last in the order. */
+    public PartitionInfo with(ReplicaInfo added) {
+        var more = new ArrayList<>(replicas);
+        more.add(added);
+        return withReplicas(more);
+    }
+
+    /** With another role for the replica on {@code promoted.node()}, which keeps its place in the order. */
+    public PartitionInfo withRole(ReplicaInfo promoted) {
+        var changed = replicas.stream()
+                .map(replica -> replica.node().equals(promoted.node()) ? promoted : replica)
+                .toList();
+        return withReplicas(changed);
+    }
+
+    /**
+     * Without the replica on {@code gone}. If that was an initial voter, the partition cannot be bootstrapped again.
+     */
+    public PartitionInfo without(NodeId gone) {
+        var fewer = replicas.stream()
+                .filter(replica -> !replica.node().equals(gone))
+                .toList();
+        return withReplicas(fewer);
+    }
+
+    /**
+     * A copy with only the replicas on {@code survivors}, as voters. They do not know this yet. The partition cannot be
+     * bootstrapped again.
+     */
+    public PartitionInfo recovering(Set<NodeId> survivors) {
+        var left = replicas.stream()
+                .map(ReplicaInfo::node)
+                .filter(survivors::contains)
+                .map(ReplicaInfo::voter)
+                .toList();
+        return placed(record.toBuilder().setRecovering(true).clearKeepsLearners(), left, List.of(), primary());
+    }
+
+    /** With the replica on {@code node} at {@code position} in the order, counted from 0. */
+    public PartitionInfo withOrder(NodeId node, int position) {
+        var moved = replica(node).orElseThrow();
+        var others = new ArrayList<>(replicas);
+        others.remove(moved);
+        others.add(Math.min(position, others.size()), moved);
+        return withReplicas(others);
+    }
+
+    public Optional<ReplicaInfo> replica(NodeId node) {
+        return replicas.stream().filter(replica -> replica.node().equals(node)).findFirst();
+    }
+
+    private List<NodeId> withRole(ReplicaInfo.Role role) {
+        return replicas.stream()
+                .filter(replica -> replica.role() == role)
+                .map(ReplicaInfo::node)
+                .toList();
+    }
+
+    private PartitionInfo withReplicas(List<ReplicaInfo> changed) {
+        return placed(record.toBuilder(), changed, initialVoters(), primary());
+    }
+
+    /** Sets the replicas. The initial voters and the primary are kept only if they are among them. */
+    private static PartitionInfo placed(
+            PartitionRecord.Builder record,
+            List<ReplicaInfo> replicas,
+            List<NodeId> initialVoters,
+            Optional<Primary> primary) {
+        var partition =
+                record.clearInitialVoters().clearPrimary().getPartitionBuilder().clearReplicas();
+        for (ReplicaInfo replica : replicas) {
+            boolean isPrimary = primary.isPresent() && primary.get().node().equals(replica.node());
+            if (isPrimary) {
+                record.setPrimary(partition.getReplicasCount());
+            }
+            Role asVoter = isPrimary ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY;
+            partition
+                    .addReplicasBuilder()
+                    .setNode(replica.node().value())
+                    .setRole(replica.role() == ReplicaInfo.Role.VOTER ? asVoter : Role.ROLE_LEARNER);
+        }
+        List<NodeId> nodes = replicas.stream().map(ReplicaInfo::node).toList();
+        if (nodes.containsAll(initialVoters)) {
+            initialVoters.forEach(voter -> record.addInitialVoters(nodes.indexOf(voter)));
+        }
+        return new PartitionInfo(record.build());
+    }
+}

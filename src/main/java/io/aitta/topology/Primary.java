@@ -1,0 +1,13 @@
+package io.aitta.topology;
+
+import io.aitta.common.NodeId;
+import io.aitta.raft.Term;
+
+/** The node that was elected in a term. Terms begin at 1. */
+public record Primary(Term term, NodeId node) {
+    public Primary {
+        if (!term.isNewerThan(Term.ZERO)) {
+            throw new IllegalArgumentException("no primary is elected in term " + term);
+        }
+    }
+}

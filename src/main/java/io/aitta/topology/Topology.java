@@ -1,0 +1,273 @@
+package io.aitta.topology;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotMap;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.raft.Term;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * The nodes, tables, partitions and replicas of a cluster, at one epoch. Immutable. Nodes are sorted by id, tables by
+ * name, partitions by number.
+ *
+ * <p>Invariants, which the constructor checks: every table has as many partitions as it says, each with its own number
+ * and the name of the table; every replica is on a known node; every move is of an existing partition, which holds the
+ * replicas that the move names; a partition has at most one move; each slot of a table has one owner.
+ */
+public final class Topology {
+    /** The topology before anything is known. */
+    public static final Topology EMPTY = new Topology(Epoch.ZERO, "", List.of(), Map.of());
+
+    /** How many removed nodes are remembered. */
+    public static final int REMOVED_KEPT = 1_000;
+
+    private final Epoch epoch;
+    private final String clusterId;
+    private final Map<NodeId, NodeInfo> nodes;
+    private final Map<String, TableInfo> tables;
+    private final Map<String, List<PartitionInfo>> partitions;
+    private final Moves moves;
+    private final List<RemovedNodeRecord> removed;
+    private final Map<PartitionId, PartitionId> splitting = new TreeMap<>();
+    // Both are created when they are first needed. If two threads do so at the same time, this does no harm.
+    private volatile Map<NodeId, List<PartitionInfo>> byNode;
+    volatile byte[] encoded;
+
+    /** A topology in which nothing was moved or removed yet. */
+    public Topology(
+            Epoch epoch, String clusterId, Collection<NodeInfo> nodes, Map<TableInfo, List<PartitionInfo>> tables) {
+        this(epoch, clusterId, nodes, tables, Moves.NONE, List.of());
+    }
+
+    /**
+     * @param clusterId empty only for {@link #EMPTY}
+     * @param tables each with its partitions by number
+     * @param removed the last nodes that were removed, the newest last, at most {@link #REMOVED_KEPT}
+     * @throws IllegalArgumentException if an invariant does not hold
+     */
+    public Topology(
+            Epoch epoch,
+            String clusterId,
+            Collection<NodeInfo> nodes,
+            Map<TableInfo, List<PartitionInfo>> tables,
+            Moves moves,
+            List<RemovedNodeRecord> removed) {
+        this.moves = moves;
+        this.removed = List.copyOf(removed);
+        this.epoch = epoch;
+        this.clusterId = clusterId;
+        var nodesById = new TreeMap<NodeId, NodeInfo>();
+        nodes.forEach(node -> nodesById.put(node.id(), node));
+        this.nodes = ordered(nodesById);
+        var tablesByName = new TreeMap<String, TableInfo>();
+        var partitionsByTable = new TreeMap<String, List<PartitionInfo>>();
+        tables.forEach((table, held) -> {
+            check(table, held, nodesById);
+            tablesByName.put(table.name(), table);
+            partitionsByTable.put(table.name(), List.copyOf(held));
+        });
+        if (tablesByName.size() != tables.size()) {
+            throw new IllegalArgumentException("two tables of one name in " + tables.keySet());
+        }
+        this.tables = ordered(tablesByName);
+        this.partitions = ordered(partitionsByTable);
+        checkMoves();
+        for (PartitionInfo child : partitions()) {
+            child.splittingFrom().ifPresent(parent -> {
+                splitting.put(parent, child.id());
+                splitting.put(child.id(), parent);
+            });
+        }
+    }
+
+    private void checkMoves() {
+        if (moves.byPartition().size() != moves.inProgress().size()) {
+            throw new IllegalArgumentException("two moves of one partition in " + moves.inProgress());
+        }
+        for (Move move : moves.inProgress()) {
+            boolean fits = partition(move.partition())
+                    .filter(partition -> move.to().map(partition::isHeldBy).orElse(true))
+                    .filter(partition -> move.from().map(partition::isHeldBy).orElse(true))
+                    .isPresent();
+            if (!fits || move.id() > moves.begun()) {
+                throw new IllegalArgumentException(move + " does not fit the topology");
+            }
+        }
+    }
+
+    public TopologyBuilder toBuilder() {
+        return new TopologyBuilder(this);
+    }
+
+    public Epoch epoch() {
+        return epoch;
+    }
+
+    /** The cluster's id; empty before the cluster was bootstrapped. */
+    public String clusterId() {
+        return clusterId;
+    }
+
+    public Collection<NodeInfo> nodes() {
+        return nodes.values();
+    }
+
+    public Optional<NodeInfo> node(NodeId id) {
+        return Optional.ofNullable(nodes.get(id));
+    }
+
+    public Moves moves() {
+        return moves;
+    }
+
+    /** The removed nodes, the newest last. Old ones are forgotten. */
+    public List<RemovedNodeRecord> removed() {
+        return removed;
+    }
+
+    /** All tables, the system's own among them. */
+    public Collection<TableInfo> tables() {
+        return tables.values();
+    }
+
+    public Optional<TableInfo> table(String name) {
+        return Optional.ofNullable(tables.get(name));
+    }
+
+    /** The partitions of a table by number; empty if there is no such table. */
+    public List<PartitionInfo> partitionsOf(String table) {
+        return partitions.getOrDefault(table, List.of());
+    }
+
+    /** Also empty if the table was dropped and created again since {@code id} was valid. */
+    public Optional<PartitionInfo> partition(PartitionId id) {
+        return partition(id.table(), id.partition())
+                .filter(partition -> partition.id().equals(id));
+    }
+
+    /** Empty if there is no such table, or it has no partition of that number. */
+    public Optional<PartitionInfo> partition(String table, int number) {
+        List<PartitionInfo> ofTable = partitionsOf(table);
+        return number >= 0 && number < ofTable.size() ? Optional.of(ofTable.get(number)) : Optional.empty();
+    }
+
+    /** The partitions of all tables, ordered by table and number. */
+    public List<PartitionInfo> partitions() {
+        var all = new ArrayList<PartitionInfo>();
+        partitions.values().forEach(all::addAll);
+        return all;
+    }
+
+    /** Both halves of the splits in progress, each mapped to the other. They neither move nor split. */
+    public Map<PartitionId, PartitionId> splitting() {
+        return Collections.unmodifiableMap(splitting);
+    }
+
+    public boolean maySplit(PartitionInfo partition) {
+        TableInfo table = table(partition.id().table()).orElseThrow();
+        return table.isSharded()
+                && Halving.buckets(partition.slots()) > 1
+                && partition.term().isNewerThan(Term.ZERO)
+                && !partition.recovering()
+                && !splitting().containsKey(partition.id())
+                && !moves().byPartition().containsKey(partition.id())
+                && ClusterLimits.allow(tables(), table.afterSplit());
+    }
+
+    /** The partition whose primary gets this one's requests: its parent during a split, and otherwise itself. */
+    public PartitionInfo routedLike(PartitionInfo partition) {
+        return partition.splittingFrom().flatMap(this::partition).orElse(partition);
+    }
+
+    public int partitionCount() {
+        return partitions.values().stream().mapToInt(List::size).sum();
+    }
+
+    /** The partitions with a replica on the node, in any role, ordered by table and number. */
+    public List<PartitionInfo> partitionsOn(NodeId node) {
+        Map<NodeId, List<PartitionInfo>> index = byNode;
+        if (index == null) {
+            index = indexByNode();
+            byNode = index;
+        }
+        return index.getOrDefault(node, List.of());
+    }
+
+    private Map<NodeId, List<PartitionInfo>> indexByNode() {
+        var index = new HashMap<NodeId, List<PartitionInfo>>();
+        for (List<PartitionInfo> ofTable : partitions.values()) {
+            for (PartitionInfo partition : ofTable) {
+                for (ReplicaInfo replica : partition.replicas()) {
+                    index.computeIfAbsent(replica.node(), node -> new ArrayList<>())
+                            .add(partition);
+                }
+            }
+        }
+        index.replaceAll((node, held) -> Collections.unmodifiableList(held));
+        return index;
+    }
+
+    private static void check(TableInfo table, List<PartitionInfo> held, Map<NodeId, NodeInfo> nodes) {
+        if (held.size() != table.partitions()) {
+            throw new IllegalArgumentException("table '" + table.name() + "' should have " + table.partitions()
+                    + " partitions and has " + held.size());
+        }
+        var slots = new HashMap<Integer, SlotRange>();
+        for (int number = 0; number < held.size(); number++) {
+            PartitionInfo partition = held.get(number);
+            if (!partition.id().equals(table.partition(number))) {
+                throw new IllegalArgumentException(
+                        "partition " + partition.id() + " in the place of " + table.partition(number));
+            }
+            for (ReplicaInfo replica : partition.replicas()) {
+                if (!nodes.containsKey(replica.node())) {
+                    throw new IllegalArgumentException(
+                            "partition " + partition.id() + " is on the unknown node " + replica.node());
+                }
+            }
+            slots.put(number, partition.slots());
+        }
+        if (!new SlotMap(slots).isComplete()) {
+            throw new IllegalArgumentException(
+                    "the slots of table '" + table.name() + "' have a gap or an overlap: " + slots);
+        }
+    }
+
+    private static <K, V> Map<K, V> ordered(TreeMap<K, V> sorted) {
+        return Collections.unmodifiableMap(new LinkedHashMap<>(sorted));
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof Topology that
+                && epoch.equals(that.epoch)
+                && clusterId.equals(that.clusterId)
+                && nodes.equals(that.nodes)
+                && tables.equals(that.tables)
+                && partitions.equals(that.partitions)
+                && moves.equals(that.moves)
+                && removed.equals(that.removed);
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(epoch, clusterId);
+    }
+
+    @Override
+    public String toString() {
+        return "Topology(epoch " + epoch + ", cluster '" + clusterId + "', " + nodes.size() + " nodes, " + tables.size()
+                + " tables, " + partitionCount() + " partitions)";
+    }
+}

@@ -1,0 +1,160 @@
+package io.aitta.topology;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.UnaryOperator;
+
+/**
+ * Builds the next topology from the current one, and collects the sentences that describe the changes in the history.
+ * Not thread-safe.
+ */
+public final class TopologyBuilder {
+    private final Topology base;
+    private final Map<NodeId, NodeInfo> nodes = new HashMap<>();
+    private final List<RemovedNodeRecord> removed;
+    private final Map<String, TableInfo> tables = new HashMap<>();
+    private final Map<String, List<PartitionInfo>> partitions = new HashMap<>();
+    private final Map<Long, Move> moves = new TreeMap<>();
+    private final List<Move> ended;
+    private long movesBegun;
+    private boolean balancingPaused;
+    private final List<String> changes = new ArrayList<>();
+
+    TopologyBuilder(Topology base) {
+        this.base = base;
+        base.nodes().forEach(this::put);
+        removed = new ArrayList<>(base.removed());
+        base.tables().forEach(table -> put(table, base.partitionsOf(table.name())));
+        base.moves().inProgress().forEach(this::put);
+        ended = new ArrayList<>(base.moves().ended());
+        movesBegun = base.moves().begun();
+        balancingPaused = base.moves().balancingPaused();
+    }
+
+    /** Adds a sentence to the history. Every change needs one: without any, no epoch is written. */
+    public TopologyBuilder describe(String format, Object... arguments) {
+        changes.add(String.format(Locale.ROOT, format, arguments));
+        return this;
+    }
+
+    public List<String> changes() {
+        return List.copyOf(changes);
+    }
+
+    public TopologyBuilder put(NodeInfo node) {
+        nodes.put(node.id(), node);
+        return this;
+    }
+
+    /** Removes a node that holds no replicas, and remembers its data directory. */
+    public TopologyBuilder remove(NodeId id) {
+        removed.add(RemovedNodeRecord.newBuilder()
+                .setNode(id.value())
+                .setIncarnation(nodes.remove(id).incarnation())
+                .setRemovedEpoch(base.epoch().next().value())
+                .build());
+        nodes.replaceAll(
+                (other, node) -> node.replacedBy().equals(Optional.of(id)) ? node.drained(Optional.empty()) : node);
+        return this;
+    }
+
+    public TopologyBuilder put(TableInfo table, List<PartitionInfo> itsPartitions) {
+        partitions.put(table.name(), new ArrayList<>(itsPartitions));
+        return put(table);
+    }
+
+    /** Replaces a table, and keeps its partitions. */
+    public TopologyBuilder put(TableInfo table) {
+        tables.put(table.name(), table);
+        return this;
+    }
+
+    /** Removes a table with its partitions and their moves. */
+    public TopologyBuilder drop(String table) {
+        tables.remove(table);
+        partitions.remove(table);
+        moves.values().removeIf(move -> move.partition().table().equals(table));
+        return this;
+    }
+
+    /** Changes an existing partition. */
+    public TopologyBuilder update(PartitionId id, UnaryOperator<PartitionInfo> change) {
+        List<PartitionInfo> ofTable = partitions.get(id.table());
+        ofTable.set(id.partition(), change.apply(ofTable.get(id.partition())));
+        return this;
+    }
+
+    /** Gives the upper half of a partition's slots to a new partition, and returns that. */
+    public PartitionInfo split(PartitionId id) {
+        List<PartitionInfo> ofTable = partitions.get(id.table());
+        PartitionInfo parent = ofTable.get(id.partition());
+        PartitionInfo child = parent.child(ofTable.size(), Halving.upperHalf(parent.slots()));
+        ofTable.set(id.partition(), parent.withSlots(Halving.lowerHalf(parent.slots())));
+        ofTable.add(child);
+        put(tables.get(id.table()).afterSplit());
+        return child;
+    }
+
+    public long nextMoveId() {
+        return movesBegun + 1;
+    }
+
+    /** Adds a move, and its new replica as a learner. */
+    public TopologyBuilder begin(Move move) {
+        movesBegun = move.id();
+        move.to().ifPresent(to -> update(move.partition(), partition -> partition.with(ReplicaInfo.learner(to))));
+        return put(move);
+    }
+
+    /** Replaces a move that is in progress. */
+    public TopologyBuilder put(Move move) {
+        moves.put(move.id(), move);
+        return this;
+    }
+
+    /** Records the end of a move. The caller changes the replicas. */
+    public TopologyBuilder end(Move move, Move.Outcome outcome, String message, long nowMillis) {
+        moves.remove(move.id());
+        ended.add(move.finished(outcome, message, nowMillis));
+        return this;
+    }
+
+    public TopologyBuilder pauseBalancing(boolean paused) {
+        balancingPaused = paused;
+        return this;
+    }
+
+    /**
+     * The topology of the next epoch.
+     *
+     * @throws IllegalArgumentException if an invariant of {@link Topology} does not hold
+     */
+    public Topology build() {
+        return build(base.epoch().next());
+    }
+
+    /** The topology with the changes so far, still in the old epoch, so that further changes can join them. */
+    public Topology preview() {
+        return build(base.epoch());
+    }
+
+    private Topology build(Epoch epoch) {
+        var withPartitions = new HashMap<TableInfo, List<PartitionInfo>>();
+        tables.forEach((name, table) -> withPartitions.put(table, partitions.get(name)));
+        return new Topology(
+                epoch,
+                base.clusterId(),
+                nodes.values(),
+                withPartitions,
+                new Moves(movesBegun, List.copyOf(moves.values()), ended, balancingPaused),
+                removed.subList(Math.max(0, removed.size() - Topology.REMOVED_KEPT), removed.size()));
+    }
+}

@@ -1,0 +1,99 @@
+package io.aitta.topology;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import java.util.List;
+import java.util.Set;
+
+/** A request to change the topology. */
+public sealed interface TopologyCommand {
+    /**
+     * Bootstraps the cluster. This is always the first change.
+     *
+     * @param nodes the first nodes, which this command registers
+     * @param metaMembers the nodes that hold {@code _meta}, in order of preference; all among {@code nodes}
+     * @param metaReplicas how many nodes should hold {@code _meta} when there are enough; odd, at least as many as the
+     *     members
+     * @param firstTable created immediately, if there are nodes for it
+     */
+    record BootstrapCluster(
+            String clusterId,
+            List<NodeInfo> nodes,
+            List<NodeId> metaMembers,
+            int metaReplicas,
+            AdminCommand.CreateTable firstTable,
+            int defaultReplicas)
+            implements TopologyCommand {}
+
+    /**
+     * An admin command, with the context in which it is decided.
+     *
+     * @param up nodes that can be reached now; only they get new replicas
+     * @param defaultReplicas for a new table
+     * @param nowMillis since 1970
+     */
+    record ByAdmin(AdminCommand command, Set<NodeId> up, int defaultReplicas, long nowMillis)
+            implements TopologyCommand {
+        /** A command that depends neither on the defaults nor on the time. */
+        public ByAdmin(AdminCommand command, Set<NodeId> up) {
+            this(command, up, 1, 0);
+        }
+    }
+
+    /** Registers a node: a new one, or a known one with the same incarnation. */
+    record RegisterNode(NodeInfo node) implements TopologyCommand {}
+
+    /** Some partitions elected a primary. */
+    record ReportPrimaries(List<PrimaryReport> reports) implements TopologyCommand {}
+
+    record PrimaryReport(PartitionId partition, Primary primary) {}
+
+    /**
+     * Begins planned moves. Moves that no longer fit the topology are left out. Rejected with STALE_EPOCH if
+     * {@code expected} is not the current epoch.
+     */
+    record BeginMoves(Epoch expected, List<PlannedMove> moves, long nowMillis) implements TopologyCommand {}
+
+    /**
+     * Halves these partitions. Those that may not split now are left out. Rejected with STALE_EPOCH if {@code expected}
+     * is not the current epoch.
+     *
+     * @param balance whether their tables are balanced afterwards
+     */
+    record BeginSplits(Epoch expected, List<PlannedSplit> splits, boolean balance) implements TopologyCommand {}
+
+    /**
+     * @param goal the number of partitions that the table should reach; 0 if this split is not one of a series
+     * @param reason for the history, such as "for its load"
+     */
+    record PlannedSplit(PartitionId partition, int goal, String reason) {}
+
+    /** Cancels a move whose node is unreachable for too long, even if the new replica is already a voter. */
+    record AbortMove(long id) implements TopologyCommand {}
+
+    /** Reports that learners have become voters. Other replicas in the report are ignored. */
+    record ReportPromoted(List<Preference> promoted) implements TopologyCommand {}
+
+    /** Reports that the last step of these moves is done. Unknown moves are ignored. */
+    record EndMoves(List<MoveEnd> ends, long nowMillis) implements TopologyCommand {}
+
+    record MoveEnd(long id, Move.Outcome outcome, String message) {}
+
+    /**
+     * Sets the preferred primary of each listed partition. If any of the named replicas is not a voter, nothing
+     * changes.
+     */
+    record PreferPrimaries(List<Preference> preferences) implements TopologyCommand {}
+
+    /**
+     * Reports that these tables are balanced. Rejected with STALE_EPOCH if {@code expected} is not the current epoch,
+     * because a node may have come since.
+     */
+    record ReportBalanced(Epoch expected, List<String> tables) implements TopologyCommand {}
+
+    /**
+     * Reports that the survivors are now the whole group of these partitions. Partitions that were not in recovery are
+     * ignored.
+     */
+    record ReportRecovered(List<PartitionId> partitions) implements TopologyCommand {}
+}

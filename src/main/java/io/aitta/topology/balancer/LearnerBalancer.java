@@ -1,0 +1,72 @@
+package io.aitta.topology.balancer;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+
+import io.aitta.common.PartitionId;
+import io.aitta.topology.PlannedMove;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Balances learners within each zone, moving them from the most loaded nodes to the least loaded, relative to weight.
+ * Each move reduces the sum of squared loads divided by weights, so the algorithm terminates. The number of moves is
+ * small, but not always minimal.
+ */
+final class LearnerBalancer {
+    private final PlanNodes nodes;
+    private final ReplicaRepair repair;
+    private final TableLoad load;
+    /** By node: the partitions whose learner on that node can move. */
+    private final Map<Integer, List<ProjectedPartition>> movable = new TreeMap<>();
+
+    private final Set<PartitionId> taken = new HashSet<>();
+
+    LearnerBalancer(List<ProjectedPartition> holdings, PlanNodes nodes, ReplicaRepair repair, TableLoad load) {
+        this.nodes = nodes;
+        this.repair = repair;
+        this.load = load;
+        for (ProjectedPartition holding : holdings) {
+            if (!holding.isMoving() && holding.hasMajority()) {
+                holding.learners().stream().filter(nodes::isUp).forEach(node -> movable.computeIfAbsent(
+                                node, any -> new ArrayList<>())
+                        .add(holding));
+            }
+        }
+    }
+
+    List<PlannedMove> moves() {
+        var moves = new ArrayList<PlannedMove>();
+        for (Optional<PlannedMove> next = next(); next.isPresent(); next = next()) {
+            moves.add(next.get());
+            load.apply(next.get());
+        }
+        return moves;
+    }
+
+    private Optional<PlannedMove> next() {
+        return movable.keySet().stream()
+                .sorted(Comparator.<Integer, Boolean>comparing(node -> nodes.weight(node) > 0)
+                        .thenComparing((one, other) -> load.compareFilled(other, one, 0)))
+                .flatMap(from -> moveFrom(from).stream())
+                .findFirst();
+    }
+
+    private Optional<PlannedMove> moveFrom(int from) {
+        for (ProjectedPartition holding : movable.get(from)) {
+            Optional<Integer> to = taken.contains(holding.id())
+                    ? Optional.empty()
+                    : repair.nodeForLearner(holding, List.of(), nodes.zoneOf(from));
+            if (to.filter(node -> load.isEvenerAt(node, from)).isPresent()) {
+                taken.add(holding.id());
+                return Optional.of(repair.replaceLearner(holding, from, to.get(), MOVE_CAUSE_BALANCE));
+            }
+        }
+        return Optional.empty();
+    }
+}

@@ -1,0 +1,120 @@
+package io.aitta.topology.balancer;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.topology.Move;
+import io.aitta.topology.PlannedMove;
+import io.aitta.topology.Preference;
+import io.aitta.topology.Topology;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/**
+ * Plans which replicas to move where. A pure function of weights, zones, load and the current placement, with as few
+ * moves as possible.
+ */
+public final class Planner {
+    private Planner() {}
+
+    /**
+     * The state of the nodes, which is not part of the topology.
+     *
+     * @param up nodes that can be reached now; only they get replicas
+     * @param lost nodes that were unreachable for too long; their replicas are replaced
+     * @param capacity a node gets only the replicas that fit
+     */
+    public record Conditions(Set<NodeId> up, Set<NodeId> lost, DiskCapacity capacity) {
+        /** Conditions with unlimited disk space. */
+        public Conditions(Set<NodeId> up, Set<NodeId> lost) {
+            this(up, lost, DiskCapacity.UNLIMITED);
+        }
+    }
+
+    /**
+     * @param moves by urgency; at most one for each partition, and none for a partition with a move in progress. After
+     *     these moves, another plan may have further ones, because some changes take two steps
+     * @param preferences partitions that should prefer another of their replicas as primary; at most one for each
+     * @param unbalanced tables that are due for balancing and not balanced yet: a move is planned or in progress, or
+     *     waits until a node that is down is back or lost, or until balancing is no longer paused, or for disk space
+     * @param shortages the moves that are missing for lack of disk space, by urgency
+     */
+    public record Plan(
+            List<PlannedMove> moves,
+            List<Preference> preferences,
+            Set<String> unbalanced,
+            List<SpaceShortage> shortages) {
+        public Plan(List<PlannedMove> moves, List<Preference> preferences, Set<String> unbalanced) {
+            this(moves, preferences, unbalanced, List.of());
+        }
+
+        public Plan {
+            shortages = List.copyOf(shortages);
+            moves = List.copyOf(moves);
+            preferences = List.copyOf(preferences);
+            unbalanced = Collections.unmodifiableSortedSet(new TreeSet<>(unbalanced));
+        }
+    }
+
+    /**
+     * Plans what to do now. Only tables that are marked for balancing are balanced, and none while balancing is paused.
+     * First, each table is brought within one replica of its shares, with the fewest moves, in any order. Then further
+     * moves balance all tables together.
+     */
+    public static Plan plan(Topology topology, Conditions conditions) {
+        var nodes = new PlanNodes(topology, conditions);
+        Map<PartitionId, Move> inProgress = topology.moves().byPartition();
+        List<TablePlan> tables = topology.tables().stream()
+                .map(table -> new TablePlan(topology, table, inProgress, nodes))
+                .toList();
+        tables.forEach(TablePlan::planMoves);
+        if (tables.stream().allMatch(TablePlan::isQuiet) && tables.stream().anyMatch(TablePlan::isBalanced)) {
+            new ClusterBalancer(tables, nodes).plan();
+        }
+        List<PlannedMove> moves = tables.stream()
+                .flatMap(table -> table.moves().stream())
+                .sorted(Comparator.comparing(PlannedMove::cause))
+                .toList();
+        List<Preference> preferences = new PrimaryBalancer(tables, nodes).preferences();
+        Set<String> preferring = preferences.stream()
+                .map(preference -> preference.partition().table())
+                .collect(Collectors.toSet());
+        Set<String> unbalanced = tables.stream()
+                .filter(table -> table.isUnbalanced()
+                        || table.table().balanceDue()
+                                && preferring.contains(table.table().name()))
+                .map(table -> table.table().name())
+                .collect(Collectors.toCollection(TreeSet::new));
+        return new Plan(
+                moves,
+                preferences,
+                unbalanced,
+                nodes.hasLackedSpace() ? shortages(topology, conditions, moves) : List.of());
+    }
+
+    /** Compares the moves with those of a plan for unlimited disks. */
+    private static List<SpaceShortage> shortages(Topology topology, Conditions conditions, List<PlannedMove> moves) {
+        var budget = new DiskBudget(conditions.capacity(), topology);
+        moves.forEach(budget::reserve);
+        Set<PartitionId> moving = moves.stream().map(PlannedMove::partition).collect(Collectors.toSet());
+        var shortages = new LinkedHashMap<Map.Entry<MoveCause, NodeId>, SpaceShortage>();
+        for (PlannedMove wanted : plan(topology, new Conditions(conditions.up(), conditions.lost()))
+                .moves()) {
+            if (!moving.contains(wanted.partition()) && !budget.fits(wanted)) {
+                NodeId to = wanted.to().orElseThrow();
+                long bytes = conditions.capacity().bytesOf(wanted.partition());
+                shortages.merge(
+                        Map.entry(wanted.cause(), to),
+                        new SpaceShortage(wanted.cause(), to, 1, bytes),
+                        SpaceShortage::plus);
+            }
+        }
+        return List.copyOf(shortages.values());
+    }
+}

@@ -1,0 +1,170 @@
+package io.aitta.topology.balancer;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.NumberedDatabases;
+import io.aitta.common.PartitionId;
+import io.aitta.topology.Preference;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/**
+ * Chooses the replicas that should be preferred as primaries. If the node of the preferred replica is draining, another
+ * replica is chosen immediately. If a table is being balanced, each node gets primaries in proportion to its weight,
+ * rounded up or down, if the replica placement allows this. The primaries of all tables together decide whose share is
+ * rounded up. Every change improves the balance, so the algorithm terminates.
+ *
+ * <p>Redis's databases 1 to 15 are not balanced. They follow the primary of {@code default}, to which Sentinel sends
+ * their clients, unless it is sharded.
+ */
+final class PrimaryBalancer {
+    private final List<TablePlan> tables;
+    private final PlanNodes nodes;
+    // Preferred primaries of all tables: how many each node has, and how many it should have.
+    private final int[] led;
+    private final double[] shares;
+    private final Map<PartitionId, NodeId> preferred = new TreeMap<>();
+    /** The partition of the table {@code default}; null if it is missing or sharded. */
+    private final ProjectedPartition firstDatabase;
+
+    PrimaryBalancer(List<TablePlan> tables, PlanNodes nodes) {
+        this.tables = tables;
+        this.nodes = nodes;
+        led = new int[nodes.count()];
+        shares = new double[nodes.count()];
+        firstDatabase = tables.stream()
+                .filter(table -> table.table().name().equals(NumberedDatabases.FIRST)
+                        && !table.table().isSharded())
+                .map(table -> table.holdings().get(0))
+                .findAny()
+                .orElse(null);
+    }
+
+    List<Preference> preferences() {
+        for (TablePlan table : tables) {
+            table.holdings().forEach(holding -> led[holding.voters().get(0)]++);
+            table.holdings().forEach(this::avoidDraining);
+        }
+        if (tables.stream().anyMatch(TablePlan::isBalanced)) {
+            tables.forEach(this::addShares);
+            tables.stream()
+                    .filter(table -> table.isBalanced() && !follows(table))
+                    .forEach(this::evenOut);
+        }
+        tables.stream()
+                .filter(this::follows)
+                .forEach(table -> follow(table.holdings().get(0)));
+        return preferred.entrySet().stream()
+                .map(entry -> new Preference(entry.getKey(), entry.getValue()))
+                .toList();
+    }
+
+    private boolean follows(TablePlan table) {
+        return firstDatabase != null
+                && !table.table().isSharded()
+                && NumberedDatabases.TABLES.indexOf(table.table().name()) > 0;
+    }
+
+    private void follow(ProjectedPartition database) {
+        int wanted = firstDatabase.voters().get(0);
+        // While the preferred node is down, the databases may have elected different nodes.
+        int node = nodes.isUp(wanted)
+                ? wanted
+                : firstDatabase
+                        .info()
+                        .primary()
+                        .map(primary -> nodes.position(primary.node()))
+                        .orElse(wanted);
+        if (node != database.voters().get(0)
+                && nodes.isUp(node)
+                && !nodes.isDraining(node)
+                && database.voters().contains(node)
+                && database.info().voters().contains(nodes.id(node))) {
+            prefer(database, node);
+        }
+    }
+
+    private void avoidDraining(ProjectedPartition holding) {
+        int first = nodes.position(holding.info().preferredPrimary());
+        if (!nodes.isDraining(first) || nodes.isLost(first)) {
+            return;
+        }
+        holding.info().voters().stream()
+                .map(nodes::position)
+                .filter(holding.voters()::contains)
+                .filter(node -> nodes.isUp(node) && !nodes.isDraining(node) && !holding.isLeaving(node))
+                .min(Comparator.comparingDouble(node -> (led[node] + 1.0) / nodes.weight(node)))
+                .ifPresent(node -> prefer(holding, node));
+    }
+
+    private void prefer(ProjectedPartition holding, int node) {
+        preferred.put(holding.id(), nodes.id(node));
+        led[holding.voters().get(0)]--;
+        led[node]++;
+        holding.voters().remove((Integer) node);
+        holding.voters().add(0, node);
+    }
+
+    private void evenOut(TablePlan table) {
+        List<ProjectedPartition> movable = table.holdings().stream()
+                .filter(holding -> places(holding).length > 0)
+                .toList();
+        int[][] places = movable.stream().map(this::places).toArray(int[][]::new);
+        boolean[] open = new boolean[places.length];
+        double[] own = ownShares(places);
+        double[] claims = new double[nodes.count()];
+        for (int partition = 0; partition < places.length; partition++) {
+            open[partition] = !nodes.isCarrier(movable.get(partition).voters().get(0));
+            claims[places[partition][0]] += open[partition] ? 0 : 1;
+        }
+        for (int node = 0; node < claims.length; node++) {
+            claims[node] += shares[node] - own[node] - led[node];
+        }
+        new ElectionOrder(own, claims, places).evenOut(open);
+        for (int partition = 0; partition < places.length; partition++) {
+            if (movable.get(partition).voters().get(0) != places[partition][0]) {
+                prefer(movable.get(partition), places[partition][0]);
+            }
+        }
+    }
+
+    /**
+     * The carriers that can be primary: the current preferred primary, and voters that are up. Empty if there are none.
+     */
+    private int[] places(ProjectedPartition holding) {
+        int first = holding.voters().get(0);
+        return holding.voters().stream()
+                .filter(node -> nodes.isCarrier(node) && (node == first || nodes.isUp(node)))
+                .mapToInt(Integer::intValue)
+                .toArray();
+    }
+
+    private void addShares(TablePlan table) {
+        if (table.table().isMeta() || follows(table)) {
+            // This primary is not balanced, so add it to the share of its current node.
+            shares[table.holdings().get(0).voters().get(0)]++;
+            return;
+        }
+        double[] own = ownShares(table.holdings().stream().map(this::places).toArray(int[][]::new));
+        Arrays.setAll(shares, node -> shares[node] + own[node]);
+    }
+
+    private double[] ownShares(int[][] places) {
+        // Nodes that are not carriers hold nothing here, so their weight does not matter. But it must be above 0.
+        int[] weights = IntStream.range(0, nodes.count())
+                .map(node -> Math.max(1, nodes.weight(node)))
+                .toArray();
+        int[] held = new int[weights.length];
+        int led = 0;
+        for (int[] place : places) {
+            led += place.length > 0 ? 1 : 0;
+            for (int node : place) {
+                held[node]++;
+            }
+        }
+        return WeightedShares.proportional(weights, held, led);
+    }
+}

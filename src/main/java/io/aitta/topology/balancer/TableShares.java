@@ -1,0 +1,146 @@
+package io.aitta.topology.balancer;
+
+import io.aitta.topology.TableInfo;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+
+/**
+ * Computes how many voters of a table each node should have: in proportion to the weights, if the zones allow this.
+ * Only carriers count: the nodes that should have replicas. They include nodes that are temporarily down, because these
+ * are expected back.
+ *
+ * <p>For {@code _meta}, weights do not count: it is small, and a node that carries no tables may keep it.
+ */
+final class TableShares {
+    private final TableInfo table;
+    private final List<ProjectedPartition> holdings;
+    private final PlanNodes nodes;
+    // Sorted by zone. Here, the zones with carriers are numbered from 0 without gaps.
+    private final List<Integer> carriers = new ArrayList<>();
+    private final int[] zoneOfCarrier;
+    private final int[] carrierAt;
+    private final int[] replicas;
+    private final TreeMap<Integer, ZoneShares> byReplicas = new TreeMap<>();
+    private final double[] shares;
+
+    TableShares(TableInfo table, List<ProjectedPartition> holdings, PlanNodes nodes) {
+        this.table = table;
+        this.holdings = holdings;
+        this.nodes = nodes;
+        for (int node = 0; node < nodes.count(); node++) {
+            if (nodes.isCarrier(node) || keepsMeta(node)) {
+                carriers.add(node);
+            }
+        }
+        // In a zone, the nodes with the lowest load per weight come first, so that they are preferred.
+        carriers.sort(Comparator.<Integer>comparingInt(nodes::zoneOf)
+                .thenComparingDouble(node -> (double) nodes.carried(node) / weight(node))
+                .thenComparing(node -> node));
+        List<Integer> zones = carriers.stream().map(nodes::zoneOf).distinct().toList();
+        zoneOfCarrier = carriers.stream()
+                .mapToInt(node -> zones.indexOf(nodes.zoneOf(node)))
+                .toArray();
+        carrierAt = new int[nodes.count()];
+        Arrays.fill(carrierAt, -1);
+        for (int i = 0; i < zoneOfCarrier.length; i++) {
+            carrierAt[carriers.get(i)] = i;
+        }
+        replicas = holdings.stream().mapToInt(this::replicasOf).toArray();
+        shares = new double[carriers.size()];
+        if (!carriers.isEmpty()) {
+            findShares();
+        }
+    }
+
+    private boolean keepsMeta(int node) {
+        return table.isMeta()
+                && !nodes.isLost(node)
+                && !nodes.isDraining(node)
+                && holdings.get(0).voters().contains(node);
+    }
+
+    private int weight(int node) {
+        return table.isMeta() ? 1 : nodes.weight(node);
+    }
+
+    private int replicasOf(ProjectedPartition holding) {
+        int possible = Math.min(holding.wanted(), carriers.size());
+        boolean oneTooMany = table.isMeta() && possible % 2 == 0 && carried(holding) < possible;
+        return oneTooMany ? possible - 1 : possible;
+    }
+
+    private int carried(ProjectedPartition holding) {
+        return (int) holding.voters().stream().filter(carriers::contains).count();
+    }
+
+    private void findShares() {
+        var partitionsByReplicas = new TreeMap<Integer, Integer>();
+        for (int count : replicas) {
+            partitionsByReplicas.merge(count, 1, Integer::sum);
+        }
+        int[] weights = carriers.stream().mapToInt(this::weight).toArray();
+        partitionsByReplicas.forEach((count, partitions) -> {
+            var ofThese = new ZoneShares(zoneOfCarrier, weights, count, partitions);
+            byReplicas.put(count, ofThese);
+            double[] more = ofThese.ofNodes();
+            Arrays.setAll(shares, carrier -> shares[carrier] + more[carrier]);
+        });
+    }
+
+    /** The nodes of the carriers. The number of a carrier is its position in this list. */
+    List<Integer> carriers() {
+        return carriers;
+    }
+
+    /** The node's position among the carriers; -1 if it is not a carrier. */
+    int carrier(int node) {
+        return carrierAt[node];
+    }
+
+    /** The zone of each carrier, in ascending order from 0 without gaps. */
+    int[] zoneOfCarrier() {
+        return zoneOfCarrier;
+    }
+
+    /** The share of each carrier. Their sum is the number of voters that all partitions should have. */
+    double[] shares() {
+        return shares;
+    }
+
+    /** For each partition, the number of voters that it should have on carriers. */
+    int[] replicas() {
+        return replicas;
+    }
+
+    /** For each zone, the minimum number of voters that the partition should have there. */
+    int[] zoneLeast(int partition) {
+        return byReplicas.get(replicas[partition]).zoneLeast();
+    }
+
+    /** For each zone, the maximum number of voters that the partition should have there. */
+    int[] zoneMost(int partition) {
+        return byReplicas.get(replicas[partition]).zoneMost();
+    }
+
+    /** For each zone, the number of voters that the partition has there. */
+    int[] inZones(int partition) {
+        int[] inZone = new int[zoneMost(partition).length];
+        for (int voter : holdings.get(partition).voters()) {
+            if (carrierAt[voter] >= 0) {
+                inZone[zoneOfCarrier[carrierAt[voter]]]++;
+            }
+        }
+        return inZone;
+    }
+
+    boolean hasZonesRight(int partition) {
+        int[] inZone = inZones(partition);
+        return IntStream.range(0, inZone.length)
+                .allMatch(zone ->
+                        inZone[zone] >= zoneLeast(partition)[zone] && inZone[zone] <= zoneMost(partition)[zone]);
+    }
+}

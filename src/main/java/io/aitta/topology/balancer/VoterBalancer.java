@@ -1,0 +1,100 @@
+package io.aitta.topology.balancer;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_BALANCE;
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_ZONE;
+
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.topology.PlannedMove;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Finds the best placement for the voters of a table, by weights and zones, and the fewest moves that lead there.
+ * Replicas that have nowhere else to go stay where they are and are ignored, even if their node should have none. A
+ * move to a node that is temporarily down waits until the node is back.
+ */
+final class VoterBalancer {
+    private final TableShares shares;
+    private final List<ProjectedPartition> holdings;
+    private final PlanNodes nodes;
+    private final List<List<Integer>> targets = new ArrayList<>();
+
+    VoterBalancer(TableShares shares, List<ProjectedPartition> holdings, PlanNodes nodes) {
+        this.shares = shares;
+        this.holdings = holdings;
+        this.nodes = nodes;
+        if (shares.carriers().isEmpty()) {
+            holdings.forEach(holding -> targets.add(List.of()));
+        } else {
+            findTargets();
+        }
+    }
+
+    private void findTargets() {
+        int count = holdings.size();
+        boolean[][] placed = new boolean[count][shares.carriers().size()];
+        boolean[][] free = new boolean[count][shares.carriers().size()];
+        int[][] least = new int[count][];
+        int[][] most = new int[count][];
+        for (int partition = 0; partition < count; partition++) {
+            for (int voter : holdings.get(partition).voters()) {
+                int replacement = nodes.replacementOf(voter);
+                if (shares.carrier(voter) >= 0) {
+                    placed[partition][shares.carrier(voter)] = true;
+                } else if (replacement >= 0 && shares.carrier(replacement) >= 0) {
+                    free[partition][shares.carrier(replacement)] = true;
+                }
+            }
+            least[partition] = shares.zoneLeast(partition);
+            most[partition] = shares.zoneMost(partition);
+        }
+        var moves = new MinCostBalancer(
+                shares.zoneOfCarrier(), placed, free, least, most, shares.replicas(), shares.shares());
+        for (int[] target : moves.targets()) {
+            targets.add(Arrays.stream(target).mapToObj(shares.carriers()::get).toList());
+        }
+    }
+
+    /** The nodes that should have the partition's voters. */
+    List<Integer> target(int partition) {
+        return targets.get(partition);
+    }
+
+    /** Whether any target node is still missing its voter of the partition. */
+    boolean isOpen(int partition) {
+        return !holdings.get(partition).voters().containsAll(targets.get(partition));
+    }
+
+    /**
+     * A move that brings the partition nearer to its target, within one zone if possible, so that the zones stay
+     * balanced between the moves. There is none while a voter is down, because a move could then do harm.
+     */
+    Optional<PlannedMove> moveFor(int partition) {
+        ProjectedPartition holding = holdings.get(partition);
+        List<Integer> target = targets.get(partition);
+        if (!holding.voters().stream().allMatch(nodes::isUp)) {
+            return Optional.empty();
+        }
+        List<Integer> leaving = holding.voters().stream()
+                .filter(node -> !target.contains(node) && !nodes.isDraining(node))
+                .toList();
+        List<Integer> coming = target.stream()
+                .filter(node -> !holding.voters().contains(node) && nodes.mayGet(node))
+                .filter(node -> nodes.hasSpaceFor(holding, node))
+                .toList();
+        return coming.stream()
+                .flatMap(to -> leaving.stream().map(from -> new int[] {from, to}))
+                .min(Comparator.comparing(pair -> nodes.zoneOf(pair[0]) != nodes.zoneOf(pair[1])))
+                .map(pair -> move(holding, partition, pair[0], pair[1]));
+    }
+
+    private PlannedMove move(ProjectedPartition holding, int partition, int from, int to) {
+        MoveCause cause = shares.hasZonesRight(partition) ? MOVE_CAUSE_BALANCE : MOVE_CAUSE_ZONE;
+        return holding.learners().contains(to)
+                ? PlannedMove.remove(holding.id(), nodes.id(to), cause)
+                : PlannedMove.replace(holding.id(), nodes.id(from), nodes.id(to), cause);
+    }
+}

@@ -1,0 +1,83 @@
+package io.aitta.topology.membership;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Topology;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Decides whether an unreachable member is removed from the Pekko cluster. Unreachable is not down: a removed node must
+ * restart to rejoin, and no partition needs its removal to elect a primary. So a member is removed only if its process
+ * has exited, if something waits for its removal, or after a long time.
+ */
+public final class DowningRule {
+    private static final long EXITED_MILLIS = 1_000;
+    private static final long SILENT_MILLIS = 3_000;
+
+    /**
+     * Under overload, Pekko's failure detector may mark a member unreachable for seconds while its replicas still
+     * respond.
+     */
+    private static final long ALIVE_MILLIS = 15_000;
+
+    /** What the replication connection says about a member that Pekko cannot reach. */
+    public enum Sign {
+        EXITED,
+        SILENT,
+        ALIVE
+    }
+
+    private DowningRule() {}
+
+    /**
+     * @param millis how long the member has been unreachable
+     * @param isBlocking whether a member cannot join or leave, or an admin command cannot run, until it is removed
+     * @return the reason to log; empty if the member stays
+     */
+    public static Optional<String> reasonToRemove(Sign sign, long millis, boolean isBlocking, long removeAfterMillis) {
+        if (sign == Sign.EXITED && millis >= EXITED_MILLIS) {
+            return Optional.of("its process has exited");
+        }
+        if (isBlocking && millis >= (sign == Sign.ALIVE ? ALIVE_MILLIS : SILENT_MILLIS)) {
+            return Optional.of("it is unreachable, and an admin command or a joining or leaving node waits for it");
+        }
+        return millis >= removeAfterMillis
+                ? Optional.of("it has been unreachable for " + removeAfterMillis / 1_000 + " s")
+                : Optional.empty();
+    }
+
+    /**
+     * Whether one side of a network partition may remove the other. It may if it has a majority of the topology's
+     * nodes, or at least half of the members together with a majority of the voters of {@code _meta}. Nodes that the
+     * topology does not know yet do not count, or they could turn a minority into a majority.
+     *
+     * @param here the nodes on this side, including those that wait to join
+     * @param members the full members of the Pekko cluster on both sides
+     */
+    public static boolean hasQuorum(Set<NodeId> here, Set<NodeId> members, Topology topology) {
+        List<NodeId> known = topology.nodes().stream().map(NodeInfo::id).toList();
+        if (known.isEmpty()) {
+            return isMajority(here, members);
+        }
+        var present = new HashSet<>(members);
+        present.addAll(here);
+        present.retainAll(known);
+        var voters =
+                topology.partition(PartitionId.META).map(PartitionInfo::voters).orElse(List.of());
+        return isMajority(here, known) || 2 * count(here, present) >= present.size() && isMajority(here, voters);
+    }
+
+    private static boolean isMajority(Set<NodeId> here, Collection<NodeId> all) {
+        return 2 * count(here, all) > all.size();
+    }
+
+    private static long count(Set<NodeId> here, Collection<NodeId> all) {
+        return all.stream().filter(here::contains).count();
+    }
+}

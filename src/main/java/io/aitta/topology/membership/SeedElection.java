@@ -1,0 +1,359 @@
+package io.aitta.topology.membership;
+
+import io.aitta.common.NodeId;
+import io.aitta.topology.Rejection;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/**
+ * Lets nodes that have just started agree on one node that starts the cluster. Each node votes for the lowest address
+ * that it has heard of, and tells the others. A node starts it when it has the votes of a majority, including its own.
+ * If it remembers a cluster, this is a majority of the cluster's nodes, otherwise a majority of itself and its seeds.
+ * Any two majorities have a node in common, and each node votes for one node at a time. A node that hears of a running
+ * cluster joins it instead.
+ *
+ * <p>A minority of a remembered cluster starts it too. It can serve EVENTUAL reads, and allows forced recovery, and nodes
+ * that come later join it. But two parts can only merge by a restart of one ({@link #isBetter}), so silence alone is not
+ * enough: the other nodes must be known to be down ({@link Port#CLOSED}). Two running nodes cannot both find that of each
+ * other. For nodes that may be running, a minority waits much longer.
+ *
+ * <p>Two nodes may still start a cluster, for example because one of them was paused. Even then, nothing is lost: a new
+ * cluster is bootstrapped only when all seeds are in it ({@link Bootstrap}), and an old one needs majorities of its
+ * replicas. Times are nanoseconds of one clock of this node, above 0. Not thread-safe.
+ */
+public final class SeedElection {
+    private static final long MILLI = 1_000_000;
+    /** A vote expires when its candidate has been silent for this long. */
+    static final long VOTE_TIMEOUT = 4_000 * MILLI;
+    /**
+     * A vote only counts if it responds to a message that the candidate sent within this time. Well below
+     * {@link #VOTE_TIMEOUT}.
+     */
+    static final long VOTE_MAX_AGE = 2_000 * MILLI;
+    /** How long a minority of a remembered cluster waits for nodes that are down. */
+    static final long MINORITY_WAIT = 10_000 * MILLI;
+    /** How long a majority waits for a node that is running but silent, and may have started the cluster already. */
+    static final long MAJORITY_WAIT = 5_000 * MILLI;
+    /** A longer gap between two decisions was a pause of this node, which says nothing about the others. */
+    private static final long MAX_STEP = 1_000 * MILLI;
+    /** How long the only node of a remembered cluster asks its seeds whether they belong to another one. */
+    static final long SINGLE_NODE_WAIT = 1_000 * MILLI;
+
+    /**
+     * A message from one node to another.
+     *
+     * @param address the sender's cluster address, HOST:PORT
+     * @param cluster the cluster that the sender remembers; empty for none
+     * @param vote the address of the node that should start the cluster, in the sender's view
+     * @param members number of members in its running cluster; 0 if it has not joined one
+     * @param oldest the address of the node that started that cluster; empty for none
+     * @param sentAt send time on the sender's clock
+     * @param responses {@code sentAt} of the receiver's last message; 0 for none
+     */
+    public record Announcement(
+            NodeId node,
+            String address,
+            String cluster,
+            String vote,
+            int members,
+            String oldest,
+            long sentAt,
+            long responses) {}
+
+    /** What a connection attempt has shown about the cluster port of a silent node. */
+    public enum Port {
+        UNKNOWN("not tried yet"),
+        /** The connection was refused, so the node is down. */
+        CLOSED("nothing listens there"),
+        OPEN("it accepts connections: it may be busy, be unable to reach this node, have another --host, or have other"
+                + " TLS settings"),
+        /** The machine may be down, but a firewall or a stale DNS record looks the same. */
+        UNREACHABLE("its machine cannot be reached"),
+        UNRESOLVED("its name does not resolve");
+
+        private final String explanation;
+
+        Port(String explanation) {
+            this.explanation = explanation;
+        }
+    }
+
+    /** The node's next step. */
+    public sealed interface Step {
+        record Wait(String why) implements Step {}
+
+        /** Start the cluster; others will join. */
+        record Begin() implements Step {}
+
+        /** Join the running cluster through the member at this address. */
+        record Join(String address) implements Step {}
+
+        /** Stop this node, because its seeds belong to another cluster. */
+        record Reject(String message) implements Step {}
+    }
+
+    private record Received(Announcement announcement, long at) {}
+
+    private final NodeId self;
+    private final String address;
+    private final String cluster;
+    private final Set<NodeId> nodes;
+    private final Set<String> seeds;
+    private final Set<String> contacts;
+    private final Map<String, Received> received = new TreeMap<>();
+    private final Map<String, Port> ports = new HashMap<>();
+    private final long waitForPeers;
+    private long decidedAt;
+    /** How long this node has been its own candidate. */
+    private long waited;
+    /** For how much of that time no silent node has been found possibly running. */
+    private long othersDownFor;
+
+    private String vote;
+    private long votedAt;
+
+    /**
+     * @param address this node's HOST:PORT for other nodes, written as in {@code seeds}
+     * @param cluster the cluster that the node remembers; empty for none
+     * @param nodes the nodes of that cluster; empty if there is none
+     * @param seeds may contain {@code address}
+     * @param lastSeen the addresses that the cluster's nodes had when this node stopped
+     * @param waitForPeers how long a minority waits for nodes that may be running
+     */
+    public SeedElection(
+            NodeId self,
+            String address,
+            String cluster,
+            Set<NodeId> nodes,
+            Collection<String> seeds,
+            Collection<String> lastSeen,
+            long waitForPeers,
+            long now) {
+        this.self = self;
+        this.address = address;
+        this.cluster = cluster;
+        this.nodes = Set.copyOf(nodes);
+        this.seeds = new TreeSet<>(seeds);
+        this.seeds.remove(address);
+        contacts = new TreeSet<>(this.seeds);
+        contacts.addAll(lastSeen);
+        contacts.remove(address);
+        this.waitForPeers = waitForPeers;
+        decidedAt = now;
+        vote = address;
+        votedAt = now;
+    }
+
+    /** The addresses to ask: the seeds, the remembered nodes, and nodes heard from recently. */
+    public Set<String> contacts() {
+        var all = new TreeSet<>(contacts);
+        all.addAll(received.keySet());
+        return all;
+    }
+
+    /** The seeds and remembered nodes that have not been heard from recently. Their ports should be probed. */
+    public Set<String> silent(long now) {
+        forgetSilent(now);
+        var silent = new TreeSet<>(contacts);
+        silent.removeAll(received.keySet());
+        return silent;
+    }
+
+    public void probed(String other, Port port) {
+        ports.put(other, port);
+    }
+
+    /** The address of the node that should start the cluster, in this node's view. */
+    public String vote() {
+        return vote;
+    }
+
+    public void receive(Announcement announcement, long now) {
+        forgetSilent(now);
+        if (!announcement.address().equals(address)) {
+            received.put(announcement.address(), new Received(announcement, now));
+            ports.put(announcement.address(), Port.OPEN);
+        }
+    }
+
+    /** The announcement to send while this node has not joined a running cluster. */
+    public Announcement announcementFor(String other, long now) {
+        return announcementFor(other, now, cluster, 0, "");
+    }
+
+    /** The announcement to send once this node is a member of a running cluster. */
+    public Announcement announcementFor(String other, long now, String ofCluster, int members, String oldest) {
+        var last = received.get(other);
+        long responses = last == null ? 0 : last.announcement().sentAt();
+        return new Announcement(self, address, ofCluster, vote, members, oldest, now, responses);
+    }
+
+    /** Call this several times a second. */
+    public Step decide(long now) {
+        Set<String> silent = silent(now);
+        long step = Math.min(now - decidedAt, MAX_STEP);
+        decidedAt = now;
+        waited += step;
+        othersDownFor = all(silent, Port.CLOSED, Port.UNKNOWN) ? othersDownFor + step : 0;
+        var running = announcements().stream()
+                .filter(other -> other.members() > 0)
+                .filter(other -> cluster.isEmpty() || cluster.equals(other.cluster()))
+                .min(Comparator.comparing(
+                                (Announcement other) -> other.cluster().isEmpty())
+                        .thenComparing(other -> -other.members())
+                        .thenComparing(Announcement::address));
+        if (running.isPresent()) {
+            restartWait();
+            return new Step.Join(running.get().address());
+        }
+        updateVote(now);
+        if (!vote.equals(address)) {
+            restartWait();
+            return new Step.Wait("node " + vote + " is about to begin the cluster");
+        }
+        if (!hasEnoughVotes(now)) {
+            return stepWithoutMajority(silent);
+        }
+        boolean isNoneRunning = all(silent, Port.CLOSED, Port.UNREACHABLE, Port.UNRESOLVED);
+        return cluster.isEmpty() || isNoneRunning || waited >= MAJORITY_WAIT ? new Step.Begin() : lookFor(silent);
+    }
+
+    private void restartWait() {
+        waited = 0;
+        othersDownFor = 0;
+    }
+
+    private Port portOf(String other) {
+        return ports.getOrDefault(other, Port.UNKNOWN);
+    }
+
+    private boolean all(Set<String> others, Port... states) {
+        return others.stream().map(this::portOf).allMatch(Set.of(states)::contains);
+    }
+
+    private Step lookFor(Set<String> silent) {
+        return new Step.Wait("it looks for the other nodes of its cluster" + explained(silent));
+    }
+
+    private String explained(Set<String> silent) {
+        return silent.isEmpty()
+                ? ""
+                : silent.stream()
+                        .map(other -> other + " (" + portOf(other).explanation + ")")
+                        .collect(Collectors.joining(", ", "; no response yet from ", ""));
+    }
+
+    private void forgetSilent(long now) {
+        received.values().removeIf(last -> now - last.at() > VOTE_TIMEOUT);
+    }
+
+    /** Changes the vote, but only if its candidate votes for another node or is silent. */
+    private void updateVote(long now) {
+        var candidate = received.get(vote);
+        if (!vote.equals(address) && (candidate == null || !isCandidate(candidate.announcement()))) {
+            vote = address;
+            votedAt = now;
+        }
+        if (vote.equals(address)) {
+            announcements().stream()
+                    .filter(this::isCandidate)
+                    .map(Announcement::address)
+                    .filter(other -> other.compareTo(address) < 0)
+                    .findFirst()
+                    .ifPresent(lowest -> vote = lowest);
+        }
+    }
+
+    private boolean isCandidate(Announcement announcement) {
+        return formsSameCluster(announcement) && announcement.vote().equals(announcement.address());
+    }
+
+    /** Whether the other node has not joined a running cluster either, and both remember the same cluster or none. */
+    private boolean formsSameCluster(Announcement announcement) {
+        return announcement.members() == 0 && announcement.cluster().equals(cluster);
+    }
+
+    private boolean hasEnoughVotes(long now) {
+        if (contacts.isEmpty()) {
+            return true;
+        }
+        var voters = announcements().stream()
+                .filter(this::formsSameCluster)
+                .filter(other -> other.vote().equals(address))
+                .filter(other -> other.responses() > votedAt && now - other.responses() <= VOTE_MAX_AGE)
+                .toList();
+        if (cluster.isEmpty()) {
+            long votes = voters.stream()
+                    .filter(other -> seeds.contains(other.address()))
+                    .count();
+            return 2 * (votes + 1) > seeds.size() + 1;
+        }
+        var names = voters.stream().map(Announcement::node).collect(Collectors.toCollection(HashSet::new));
+        names.add(self);
+        names.retainAll(nodes);
+        return nodes.size() > 1 && 2 * names.size() > nodes.size();
+    }
+
+    /** The next step of a node without enough votes. It can start the cluster alone only if it remembers a cluster. */
+    private Step stepWithoutMajority(Set<String> silent) {
+        if (cluster.isEmpty()) {
+            return new Step.Wait(
+                    "a new cluster begins when the nodes listed in --seeds are running" + explained(silent));
+        }
+        boolean areOthersDown = all(silent, Port.CLOSED) && othersDownFor >= MINORITY_WAIT;
+        boolean hasWaitedEnough =
+                nodes.size() > 1 ? areOthersDown || waited >= waitForPeers : waited >= SINGLE_NODE_WAIT;
+        if (!hasWaitedEnough) {
+            return lookFor(silent);
+        }
+        return foreignSeed().<Step>map(this::rejection).orElseGet(Step.Begin::new);
+    }
+
+    /**
+     * A seed that belongs to another cluster, if this node must stop because of it: the seed's cluster is running, or
+     * the seed has the lower address.
+     */
+    private Optional<Announcement> foreignSeed() {
+        return announcements().stream()
+                .filter(other -> seeds.contains(other.address()))
+                .filter(other -> !other.cluster().isEmpty() && !other.cluster().equals(cluster))
+                .filter(other -> other.members() > 0 || other.address().compareTo(address) < 0)
+                .findFirst();
+    }
+
+    private Step rejection(Announcement other) {
+        return new Step.Reject(Rejection.otherCluster(self, cluster, other.cluster()));
+    }
+
+    private Collection<Announcement> announcements() {
+        return received.values().stream().map(Received::announcement).toList();
+    }
+
+    /**
+     * Whether a member should leave its cluster, which lacks most of its nodes, to join the cluster of {@code other}. A
+     * bootstrapped cluster is better than one that is not bootstrapped yet. Then the larger cluster is better, and then
+     * the one whose oldest member has the lower address.
+     *
+     * @param cluster the member's cluster; empty if it is not bootstrapped yet
+     * @param members its number of members
+     * @param oldest the address of the node that started it
+     */
+    public static boolean isBetter(Announcement other, String cluster, int members, String oldest) {
+        if (other.members() == 0 || !(cluster.isEmpty() || cluster.equals(other.cluster()))) {
+            return false;
+        }
+        if (cluster.isEmpty() != other.cluster().isEmpty()) {
+            return true;
+        }
+        return other.members() > members
+                || other.members() == members && other.oldest().compareTo(oldest) < 0;
+    }
+}

@@ -1,0 +1,205 @@
+package io.aitta.topology.reconciler;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
+import io.aitta.common.NodeId;
+import io.aitta.raft.LogIndex;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Move;
+import io.aitta.topology.Move.Outcome;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Preference;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TopologyCommand.MoveEnd;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * Advances the moves in progress, by the rules of {@link MoveSteps}. It throttles writes if a learner cannot catch up,
+ * and cancels moves whose target is unreachable for too long or runs out of disk space. Not thread-safe.
+ */
+final class MoveDriver {
+    private final Reconciler.Settings settings;
+
+    /**
+     * The epoch in which a move was first seen in its current state. Reports from nodes with older epochs are ignored.
+     */
+    private record Seen(Move move, Epoch epoch) {}
+
+    /**
+     * A learner that has installed its snapshot but still lags.
+     *
+     * @param progressNanos when it was first seen at {@code match}
+     */
+    private record Lag(long sinceNanos, LogIndex match, long progressNanos) {}
+
+    private final Map<Long, Seen> seen = new HashMap<>();
+    private final Map<Long, Lag> lags = new HashMap<>();
+    /** The reasons for which this orchestrator has cancelled moves. */
+    private final Map<Long, String> cancelReasons = new HashMap<>();
+
+    private List<MoveEnd> ends = new ArrayList<>();
+    private List<Preference> promoted = new ArrayList<>();
+    private List<Long> cancels = new ArrayList<>();
+
+    MoveDriver(Reconciler.Settings settings) {
+        this.settings = settings;
+    }
+
+    void decide(ReconcileContext now) {
+        ends = new ArrayList<>();
+        promoted = new ArrayList<>();
+        cancels = new ArrayList<>();
+        var ids = new HashSet<Long>();
+        for (Move move : now.topology().moves().inProgress()) {
+            ids.add(move.id());
+            drive(move, now.topology().partition(move.partition()).orElseThrow(), now);
+        }
+        forgetOthers(ids);
+    }
+
+    private void forgetOthers(Set<Long> ids) {
+        seen.keySet().retainAll(ids);
+        lags.keySet().retainAll(ids);
+        cancelReasons.keySet().retainAll(ids);
+    }
+
+    List<MoveEnd> ends() {
+        return ends;
+    }
+
+    List<Preference> promoted() {
+        return promoted;
+    }
+
+    List<Long> cancels() {
+        return cancels;
+    }
+
+    private void drive(Move move, PartitionInfo partition, ReconcileContext now) {
+        Seen present = seen.compute(
+                move.id(),
+                (id, last) -> last != null && last.move.equals(move)
+                        ? last
+                        : new Seen(move, now.topology().epoch()));
+        PartitionReport latest = now.report(move.partition());
+        PartitionReport report = latest == null || present.epoch.isNewerThan(latest.epoch()) ? null : latest;
+        String reasonToCancel = move.cancelling() ? "" : reasonToCancel(move, partition, now);
+        if (!reasonToCancel.isEmpty() && (report == null || MoveSteps.canBeCancelled(move, report))) {
+            cancelReasons.put(move.id(), reasonToCancel);
+            cancels.add(move.id());
+        } else if (report != null && !isNewlyPromoted(move, partition, report)) {
+            step(move, report, now);
+        }
+    }
+
+    /**
+     * Whether a learner has become a voter and the topology does not know it yet. The topology must know it before
+     * another voter is removed.
+     */
+    private boolean isNewlyPromoted(Move move, PartitionInfo partition, PartitionReport report) {
+        boolean isNewlyPromoted = report.serving()
+                && report.settled()
+                && move.to()
+                        .filter(report.membership()::isVoter)
+                        .flatMap(partition::replica)
+                        .filter(replica -> replica.role() == ReplicaInfo.Role.LEARNER)
+                        .isPresent()
+                && move.role() == ReplicaInfo.Role.VOTER
+                && !(move.cancelling() && MoveSteps.canBeCancelled(move, report));
+        if (isNewlyPromoted) {
+            promoted.add(new Preference(move.partition(), move.to().orElseThrow()));
+        }
+        return isNewlyPromoted;
+    }
+
+    /** The reason to cancel the move; empty if there is none. */
+    private String reasonToCancel(Move move, PartitionInfo partition, ReconcileContext now) {
+        NodeUptimes times = now.times();
+        if (move.to().isPresent()) {
+            NodeId to = move.to().get();
+            if (now.topology().node(to).filter(NodeInfo::lost).isPresent()) {
+                return "node " + to + " was declared lost";
+            }
+            if (now.capacity().isFull(to)) {
+                // As a voter, the new replica would make the partition reject writes.
+                return "node " + to + " has run out of disk space";
+            }
+            return times.awayFor(to) > settings.targetTimeoutNanos() ? isAway(to) : "";
+        }
+        // The removal of a surplus replica must not delay the repair of lost ones.
+        boolean isManual = move.cause() == MOVE_CAUSE_MANUAL;
+        boolean isThere = move.from()
+                .filter(from -> times.isUp(from) && partition.voters().contains(from))
+                .isPresent();
+        return partition.voters().stream()
+                .filter(voter -> !isManual && isThere && times.awayFor(voter) > settings.targetTimeoutNanos())
+                .findFirst()
+                .map(MoveDriver::isAway)
+                .orElse("");
+    }
+
+    private static String isAway(NodeId node) {
+        return "node " + node + " has been away for too long";
+    }
+
+    private void step(Move move, PartitionReport report, ReconcileContext now) {
+        MoveSteps.Next next = MoveSteps.next(move, report);
+        if (next instanceof MoveSteps.Next.End over) {
+            ends.add(explained(move, over.end(), now.times()));
+        } else if (next instanceof MoveSteps.Next.Tell tell) {
+            boolean isFutile = tell.command() instanceof ReplicaCommand.AddLearner add
+                    && !now.times().isUp(add.learner());
+            if (!isFutile) {
+                now.submit(tell.command());
+            }
+        }
+        slowDown(move, report, now);
+    }
+
+    /** Marks a cancelled move as failed if the orchestrator itself cancelled it. */
+    private MoveEnd explained(Move move, MoveEnd end, NodeUptimes times) {
+        if (end.outcome() != Outcome.CANCELLED) {
+            return end;
+        }
+        String why = cancelReasons.containsKey(move.id())
+                ? cancelReasons.get(move.id())
+                : move.to()
+                        .filter(to -> !times.isUp(to))
+                        .map(MoveDriver::isAway)
+                        .orElse("");
+        return why.isEmpty() ? end : new MoveEnd(end.id(), Outcome.FAILED, why);
+    }
+
+    private void slowDown(Move move, PartitionReport report, ReconcileContext now) {
+        boolean isLagging = report.serving()
+                && !move.cancelling()
+                && move.to()
+                        .filter(report.membership()::isLearner)
+                        .map(report.peers()::get)
+                        .filter(peer -> peer.reachable() && !peer.needsSnapshot() && !peer.caughtUp())
+                        .filter(peer -> peer.match().isAfter(LogIndex.ZERO))
+                        .isPresent();
+        if (!isLagging) {
+            lags.remove(move.id());
+            return;
+        }
+        long nanos = now.nowNanos();
+        LogIndex match = report.peers().get(move.to().orElseThrow()).match();
+        Lag lag = lags.merge(
+                move.id(),
+                new Lag(nanos, match, nanos),
+                (last, next) -> last.match.equals(match) ? last : new Lag(last.sinceNanos, match, nanos));
+        // Throttling does not help a learner that is making no progress at all.
+        if (nanos - lag.sinceNanos >= settings.slowDownAfterNanos()
+                && nanos - lag.progressNanos < settings.targetTimeoutNanos()) {
+            now.submit(new ReplicaCommand.SlowDown(
+                    move.partition(), report.primary(), report.term(), move.to().orElseThrow()));
+        }
+    }
+}

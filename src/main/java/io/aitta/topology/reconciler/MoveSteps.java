@@ -1,0 +1,240 @@
+package io.aitta.topology.reconciler;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
+import io.aitta.common.NodeId;
+import io.aitta.raft.GroupStatus;
+import io.aitta.raft.LogIndex;
+import io.aitta.raft.Membership;
+import io.aitta.topology.Move;
+import io.aitta.topology.Move.Outcome;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand.MoveEnd;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Finds the next step of a move from the current state of the partition's group. A pure function, so every orchestrator
+ * finds the same step.
+ *
+ * <pre>
+ *   normal:     AddLearner, snapshot transfer and catch-up (SlowDown if necessary), Promote,
+ *               Transfer if the old replica is the primary, Remove the old replica, done
+ *   cancelled:  Remove the new replica, done. If it is too late for this ({@link #canBeCancelled}), continue as normal
+ * </pre>
+ *
+ * A replica is removed only when its successor has the data and can be reached. A voter is removed only if a majority
+ * of the remaining voters are working. A new replica that should remain a learner is never promoted.
+ *
+ * <p>Two orchestrators may work at the same time, and commands may arrive late. So the primary's node checks each
+ * command against its own topology ({@link #allows}), and rejects commands for finished moves.
+ */
+public final class MoveSteps {
+    /** A voter that lacks at most this many entries can take over as primary almost immediately. */
+    static final int CLOSE_ENTRIES = 64;
+
+    private MoveSteps() {}
+
+    /** The next step of a move. */
+    public sealed interface Next {
+        /** Send a command to the primary. */
+        record Tell(ReplicaCommand command) implements Next {}
+
+        /** Write the end of the move to the topology. */
+        record End(MoveEnd end) implements Next {}
+
+        /**
+         * There is nothing to do yet.
+         *
+         * @param why the reason in a few words for operators, such as "receiving a snapshot"
+         */
+        record Wait(String why) implements Next {}
+    }
+
+    /** @param report the report of the partition's current primary */
+    public static Next next(Move move, PartitionReport report) {
+        if (report.transferring()) {
+            return new Next.Wait("transferring the primary");
+        } else if (!report.serving()) {
+            return new Next.Wait("waiting for the primary to be ready");
+        } else if (!report.settled()) {
+            return new Next.Wait("agreeing on the members");
+        }
+        return move.cancelling() && canBeCancelled(move, report) ? cancel(move, report) : advance(move, report);
+    }
+
+    /**
+     * Whether a move can still be cancelled. It is too late when the new replica is the primary, or has replaced the
+     * old one in the group: the move must then be finished.
+     */
+    public static boolean canBeCancelled(Move move, PartitionReport report) {
+        boolean isPrimary = move.to().filter(report.primary()::equals).isPresent();
+        Membership members = report.membership();
+        boolean isOut = move.from().filter(from -> !members.contains(from)).isPresent();
+        boolean isIn = move.to()
+                .map(to -> members.isVoter(to) || move.role() == ReplicaInfo.Role.LEARNER && members.contains(to))
+                .orElse(true);
+        return !isPrimary && !(isOut && isIn);
+    }
+
+    private static Next cancel(Move move, PartitionReport report) {
+        Optional<NodeId> added = move.to().filter(report.membership()::contains);
+        return added.isPresent() ? remove(added.get(), report) : end(move, Outcome.CANCELLED, "");
+    }
+
+    private static Next advance(Move move, PartitionReport report) {
+        return move.to()
+                .flatMap(to -> nextForNewReplica(to, move, report))
+                .orElseGet(() -> nextForOldReplica(move, report));
+    }
+
+    /** The next step for the new replica; empty if it has its final role. */
+    private static Optional<Next> nextForNewReplica(NodeId to, Move move, PartitionReport report) {
+        Membership members = report.membership();
+        boolean hasReplacedLearner = move.role() == ReplicaInfo.Role.LEARNER && !canBeCancelled(move, report);
+        if (members.isVoter(to) || hasReplacedLearner) {
+            return Optional.empty();
+        } else if (!members.isLearner(to)) {
+            return tell(new ReplicaCommand.AddLearner(report.partition(), report.primary(), report.term(), to));
+        }
+        GroupStatus.Peer peer = report.peers().get(to);
+        if (peer == null || !peer.reachable()) {
+            return Optional.of(new Next.Wait("waiting for " + to));
+        } else if (peer.needsSnapshot()) {
+            return Optional.of(new Next.Wait("receiving a snapshot"));
+        } else if (!peer.caughtUp()) {
+            return Optional.of(new Next.Wait("catching up"));
+        } else if (move.role() == ReplicaInfo.Role.LEARNER) {
+            return Optional.empty();
+        }
+        return report.hasMajorityOf(members.promoted(to))
+                ? tell(new ReplicaCommand.Promote(report.partition(), report.primary(), report.term(), to))
+                : Optional.of(new Next.Wait("waiting for a majority"));
+    }
+
+    private static Next nextForOldReplica(Move move, PartitionReport report) {
+        Optional<NodeId> leaving = move.from().filter(report.membership()::contains);
+        if (leaving.isEmpty()) {
+            return end(move, Outcome.DONE, "");
+        }
+        NodeId from = leaving.get();
+        if (report.membership().voters().equals(List.of(from))) {
+            return end(move, Outcome.FAILED, from + " holds the only voter");
+        } else if (from.equals(report.primary())) {
+            return transferPrimary(move, report);
+        } else if (!mayBeRemoved(move, report) && !blocksMajority(from, report)) {
+            return new Next.Wait("waiting for the remaining replicas");
+        }
+        return remove(from, report);
+    }
+
+    /**
+     * Whether the old replica may be removed now. If it has a successor, the successor must work. Otherwise all
+     * remaining voters must work, unless an administrator requested the removal, or the old replica is a learner or
+     * does not work itself.
+     */
+    private static boolean mayBeRemoved(Move move, PartitionReport report) {
+        if (move.to().isPresent()) {
+            return report.isWorking(move.to().get());
+        }
+        return move.cause() == MOVE_CAUSE_MANUAL
+                || report.membership().isLearner(move.from().orElseThrow())
+                || report.membership().without(move.from().orElseThrow()).voters().stream()
+                        .allMatch(report::isWorking)
+                || !report.isWorking(move.from().orElseThrow());
+    }
+
+    /**
+     * Whether an unreachable replica should be removed before its successor is ready, so that the remaining voters have
+     * a majority.
+     */
+    private static boolean blocksMajority(NodeId from, PartitionReport report) {
+        return !report.isWorking(from) && !report.hasMajority();
+    }
+
+    /**
+     * Transfers the primary role to the new replica if it lacks only a few entries, otherwise to the voter with the
+     * longest log.
+     */
+    private static Next transferPrimary(Move move, PartitionReport report) {
+        Optional<NodeId> successor = move.to().filter(to -> canTakeOver(to, report));
+        return successor
+                .or(() -> report.membership().voters().stream()
+                        .filter(voter -> canTakeOver(voter, report))
+                        .max(Comparator.comparing(
+                                voter -> report.peers().get(voter).match())))
+                .<Next>map(target -> new Next.Tell(
+                        new ReplicaCommand.Transfer(report.partition(), report.primary(), report.term(), target)))
+                .orElseGet(() -> new Next.Wait("waiting for a voter that can take over"));
+    }
+
+    /** Whether a voter can take over: it is not the primary, can be reached and lacks only a few entries. */
+    static boolean canTakeOver(NodeId node, PartitionReport report) {
+        GroupStatus.Peer peer = report.peers().get(node);
+        return report.membership().isVoter(node)
+                && peer != null
+                && peer.reachable()
+                && !peer.needsSnapshot()
+                && LogIndex.ZERO.compareTo(peer.match()) < 0
+                && peer.match().plus(CLOSE_ENTRIES).compareTo(report.last()) >= 0;
+    }
+
+    /** Removes a member that is not the primary. */
+    static Next remove(NodeId member, PartitionReport report) {
+        Membership left = report.membership().without(member);
+        return report.hasMajorityOf(left)
+                ? new Next.Tell(new ReplicaCommand.Remove(report.partition(), report.primary(), report.term(), member))
+                : new Next.Wait("waiting for a majority");
+    }
+
+    private static Optional<Next> tell(ReplicaCommand command) {
+        return Optional.of(new Next.Tell(command));
+    }
+
+    private static Next end(Move move, Outcome outcome, String message) {
+        return new Next.End(new MoveEnd(move.id(), outcome, message));
+    }
+
+    /**
+     * Whether a topology allows a command. The primary's node checks this with its own topology, just before it passes
+     * the command to the replica, in the order of arrival. A node's topology never regresses, so after a command for a
+     * move, no command for an earlier move is accepted. If the node does not know the move yet, the command will be
+     * retried.
+     */
+    public static boolean allows(Topology topology, ReplicaCommand command) {
+        Optional<PartitionInfo> known = topology.partition(command.partition());
+        if (known.isEmpty()) {
+            return false;
+        }
+        PartitionInfo partition = known.get();
+        Move move = topology.moves().byPartition().get(command.partition());
+        if (command instanceof ReplicaCommand.AddLearner add) {
+            return isAddedBy(add.learner(), move);
+        } else if (command instanceof ReplicaCommand.Promote promote) {
+            return isAddedBy(promote.learner(), move) && move.role() == ReplicaInfo.Role.VOTER;
+        } else if (command instanceof ReplicaCommand.Remove remove) {
+            return !partition.isHeldBy(remove.member()) || isRemovedBy(remove, move);
+        } else if (command instanceof ReplicaCommand.Recover recover) {
+            return partition.recovering() && partition.voters().equals(recover.survivors());
+        }
+        return true;
+    }
+
+    private static boolean isAddedBy(NodeId learner, Move move) {
+        // A move that was cancelled too late runs to completion, but no longer needs a learner to be added.
+        return move != null && !move.cancelling() && move.to().equals(Optional.of(learner));
+    }
+
+    private static boolean isRemovedBy(ReplicaCommand.Remove remove, Move move) {
+        if (move == null) {
+            return false;
+        }
+        boolean isTooLateToCancel = move.to().equals(Optional.of(remove.primary()));
+        return move.cancelling() && !isTooLateToCancel
+                ? move.to().equals(Optional.of(remove.member()))
+                : move.from().equals(Optional.of(remove.member()));
+    }
+}

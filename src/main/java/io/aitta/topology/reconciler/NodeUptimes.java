@@ -1,0 +1,109 @@
+package io.aitta.topology.reconciler;
+
+import io.aitta.common.NodeId;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Topology;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+
+/**
+ * Tracks how long nodes have been up or unreachable. The timers restart when a new orchestrator takes over. Not
+ * thread-safe.
+ */
+final class NodeUptimes {
+    private final Map<NodeId, Long> healthySince = new HashMap<>();
+    private final Map<NodeId, Long> awaySince = new HashMap<>();
+    private Set<NodeId> up = Set.of();
+    private Set<NodeId> lost = Set.of();
+    private long nowNanos;
+
+    /** @return the nodes that are back, and whose replicas may have been rebuilt elsewhere */
+    Set<NodeId> update(Topology topology, Set<NodeId> reachable, Set<NodeId> unhealthy, long now, long lostAfterNanos) {
+        nowNanos = now;
+        var present = new HashSet<NodeId>();
+        var gone = new HashSet<NodeId>();
+        var known = new HashSet<NodeId>();
+        var back = new HashSet<NodeId>();
+        for (NodeInfo node : topology.nodes()) {
+            NodeId id = node.id();
+            known.add(id);
+            boolean isUp = reachable.contains(id);
+            if (isUp) {
+                if (awaySince.remove(id) != null && (lost.contains(id) || isEmptied(node, topology))) {
+                    back.add(id);
+                }
+                healthySince.compute(
+                        id, (same, since) -> unhealthy.contains(id) ? null : Objects.requireNonNullElse(since, now));
+                present.add(id);
+            } else {
+                healthySince.remove(id);
+                awaySince.putIfAbsent(id, now);
+            }
+            if (node.lost() || awayFor(id) >= lostAfterNanos) {
+                gone.add(id);
+            }
+        }
+        healthySince.keySet().retainAll(known);
+        awaySince.keySet().retainAll(known);
+        back.removeAll(gone);
+        up = Set.copyOf(present);
+        lost = Set.copyOf(gone);
+        return back;
+    }
+
+    /** Whether a node is eligible for replicas but has none. It may have been lost before this orchestrator started. */
+    private static boolean isEmptied(NodeInfo node, Topology topology) {
+        return node.weight() > 0
+                && !node.draining()
+                && topology.partitionsOn(node.id()).isEmpty();
+    }
+
+    /** Nodes that can be reached. A node that was declared lost may be among them: its groups still need its vote. */
+    Set<NodeId> up() {
+        return up;
+    }
+
+    /** Nodes that were declared lost, or have been unreachable for too long. */
+    Set<NodeId> lost() {
+        return lost;
+    }
+
+    boolean isUp(NodeId node) {
+        return up.contains(node);
+    }
+
+    boolean isHealthy(NodeId node) {
+        return healthySince.containsKey(node);
+    }
+
+    /** How long the node has been up and healthy; 0 if it is unreachable or unhealthy. */
+    long healthyFor(NodeId node) {
+        Long since = healthySince.get(node);
+        return since == null ? 0 : nowNanos - since;
+    }
+
+    /** How long the node has been unreachable; 0 if it is up. */
+    long awayFor(NodeId node) {
+        Long since = awaySince.get(node);
+        return since == null ? 0 : nowNanos - since;
+    }
+
+    /** When the next missing node will count as lost; {@link Long#MAX_VALUE}: none will. */
+    long nextLossAt(long lostAfterNanos) {
+        return awaySince.entrySet().stream()
+                .filter(away -> !lost.contains(away.getKey()))
+                .mapToLong(away -> away.getValue() + lostAfterNanos)
+                .min()
+                .orElse(Long.MAX_VALUE);
+    }
+
+    boolean isMajorityUp(PartitionInfo partition) {
+        List<NodeId> voters = partition.voters();
+        return 2 * voters.stream().filter(up::contains).count() > voters.size();
+    }
+}

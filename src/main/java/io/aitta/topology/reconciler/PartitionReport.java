@@ -1,0 +1,98 @@
+package io.aitta.topology.reconciler;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.raft.GroupStatus;
+import io.aitta.raft.GroupStatus.Peer;
+import io.aitta.raft.LogIndex;
+import io.aitta.raft.Membership;
+import io.aitta.raft.Status;
+import io.aitta.raft.Term;
+import io.aitta.topology.Epoch;
+import java.util.Map;
+
+/**
+ * The state of a partition's group, as reported by its primary. The orchestrator learns about groups only from these
+ * reports.
+ *
+ * @param serving whether the primary has committed an entry of its own term, and no primary transfer is in progress
+ * @param transferring whether a primary transfer is in progress; writes are not accepted meanwhile
+ * @param settled whether the last membership change is committed, so that another may start
+ * @param slowedFor the learner for which writes are throttled; null if there is none
+ * @param peers all other members, voters and learners
+ * @param epoch the epoch of the topology that the primary's node knew when it started this report. From then on, the
+ *     node rejects commands that this topology does not allow ({@link MoveSteps#allows}). Commands that it accepted
+ *     before are included in the report, because the report waits behind them in the replica's queue
+ */
+public record PartitionReport(
+        PartitionId partition,
+        NodeId primary,
+        Term term,
+        boolean serving,
+        boolean transferring,
+        boolean settled,
+        NodeId slowedFor,
+        LogIndex commit,
+        LogIndex last,
+        Membership membership,
+        Map<NodeId, Peer> peers,
+        Epoch epoch) {
+    /**
+     * A report by the replica itself, which does not know the epoch.
+     *
+     * @param slowedFor null: none
+     */
+    public static PartitionReport of(
+            PartitionId partition, NodeId primary, Status status, GroupStatus group, NodeId slowedFor) {
+        return new PartitionReport(
+                partition,
+                primary,
+                status.term(),
+                status.serving(),
+                status.transferring(),
+                group.settled(),
+                slowedFor,
+                status.commitIndex(),
+                status.lastIndex(),
+                status.membership(),
+                group.peers(),
+                Epoch.ZERO);
+    }
+
+    public PartitionReport withEpoch(Epoch known) {
+        return new PartitionReport(
+                partition,
+                primary,
+                term,
+                serving,
+                transferring,
+                settled,
+                slowedFor,
+                commit,
+                last,
+                membership,
+                peers,
+                known);
+    }
+
+    /** Whether the member is the primary, or the primary can reach it. */
+    public boolean isReachable(NodeId member) {
+        Peer peer = peers.get(member);
+        return member.equals(primary) || peer != null && peer.reachable();
+    }
+
+    /** Whether the member can take entries: it is the primary, or can be reached and needs no snapshot. */
+    boolean isWorking(NodeId member) {
+        return member.equals(primary)
+                || isReachable(member) && !peers.get(member).needsSnapshot();
+    }
+
+    /** Whether the working voters are a majority. */
+    public boolean hasMajority() {
+        return hasMajorityOf(membership);
+    }
+
+    boolean hasMajorityOf(Membership members) {
+        return members.voters().stream().filter(this::isWorking).count() >= members.majority();
+    }
+}

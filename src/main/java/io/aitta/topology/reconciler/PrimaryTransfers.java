@@ -1,0 +1,161 @@
+package io.aitta.topology.reconciler;
+
+import io.aitta.common.Backoff;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.topology.Move;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Primary;
+import io.aitta.topology.Topology;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Transfers primary roles to the preferred replicas: a few at a time. It waits until the preferred replica's node has
+ * been healthy for long enough, unless the primary's node is draining. Failed attempts are retried with exponential
+ * backoff. Not thread-safe.
+ */
+final class PrimaryTransfers {
+    /** An attempt that has not succeeded after this time counts as failed. */
+    static final long TRY_NANOS = 10_000_000_000L;
+
+    private static final Backoff BACKOFF_NANOS = new Backoff(5_000_000_000L, 320_000_000_000L);
+
+    /** @param isUrgent whether the current primary's node is being drained */
+    private record Wanted(PartitionInfo partition, NodeId target, boolean isUrgent) {}
+
+    private record Attempt(NodeId target, long sinceNanos) {}
+
+    private record Pause(NodeId target, int failures, long untilNanos) {}
+
+    private final Reconciler.Settings settings;
+    private final Map<PartitionId, Attempt> inProgress = new LinkedHashMap<>();
+    private final Map<PartitionId, Pause> paused = new HashMap<>();
+    private long nextAt;
+
+    PrimaryTransfers(Reconciler.Settings settings) {
+        this.settings = settings;
+    }
+
+    /** The partitions whose reports are needed. */
+    Set<PartitionId> watched() {
+        return inProgress.keySet();
+    }
+
+    /** The latest time at which to check again. */
+    long nextAt() {
+        return nextAt;
+    }
+
+    void decide(ReconcileContext now) {
+        nextAt = Long.MAX_VALUE;
+        Map<PartitionId, Wanted> wanted = wanted(now);
+        inProgress.keySet().removeIf(partition -> !wanted.containsKey(partition) || isDone(wanted.get(partition), now));
+        paused.keySet().removeIf(partition -> !wanted.containsKey(partition));
+        abortStale(wanted, now.nowNanos());
+        begin(wanted, now.nowNanos());
+        inProgress.forEach((partition, attempt) -> {
+            PartitionReport report = now.report(partition);
+            if (report != null && isReady(report, attempt.target, now.times())) {
+                now.submit(new ReplicaCommand.Transfer(partition, report.primary(), report.term(), attempt.target));
+            }
+        });
+    }
+
+    private static boolean isDone(Wanted wanted, ReconcileContext now) {
+        PartitionReport report = now.report(wanted.partition.id());
+        return report != null && report.primary().equals(wanted.target);
+    }
+
+    private static boolean isReady(PartitionReport report, NodeId target, NodeUptimes times) {
+        return report.serving()
+                && !report.transferring()
+                && report.settled()
+                && times.isUp(report.primary())
+                && !report.primary().equals(target)
+                && MoveSteps.canTakeOver(target, report);
+    }
+
+    private void abortStale(Map<PartitionId, Wanted> wanted, long now) {
+        inProgress.entrySet().removeIf(entry -> {
+            Attempt attempt = entry.getValue();
+            boolean isOther = !attempt.target.equals(wanted.get(entry.getKey()).target);
+            boolean hasFailed = now - attempt.sinceNanos >= TRY_NANOS;
+            if (hasFailed && !isOther) {
+                Pause last = paused.get(entry.getKey());
+                int failures = last != null && last.target.equals(attempt.target) ? last.failures + 1 : 1;
+                long pause = BACKOFF_NANOS.delay(failures - 1);
+                paused.put(entry.getKey(), new Pause(attempt.target, failures, now + pause));
+            }
+            return isOther || hasFailed;
+        });
+    }
+
+    private void begin(Map<PartitionId, Wanted> wanted, long now) {
+        var ready = new ArrayList<Wanted>();
+        for (Wanted candidate : wanted.values()) {
+            Pause pause = paused.get(candidate.partition.id());
+            boolean isPaused = pause != null && pause.target.equals(candidate.target) && now < pause.untilNanos;
+            if (isPaused) {
+                nextAt = Math.min(nextAt, pause.untilNanos);
+            } else if (!inProgress.containsKey(candidate.partition.id())) {
+                ready.add(candidate);
+            }
+        }
+        ready.sort((a, b) -> Boolean.compare(b.isUrgent, a.isUrgent));
+        int capacity = Math.max(0, settings.maxTransfers() - inProgress.size());
+        for (Wanted candidate : ready.subList(0, Math.min(capacity, ready.size()))) {
+            inProgress.put(candidate.partition.id(), new Attempt(candidate.target, now));
+        }
+    }
+
+    private Map<PartitionId, Wanted> wanted(ReconcileContext now) {
+        Map<PartitionId, Move> moves = now.topology().moves().byPartition();
+        var all = new LinkedHashMap<PartitionId, Wanted>();
+        for (PartitionInfo partition : now.topology().partitions()) {
+            Optional<NodeId> primary = partition.primary().map(Primary::node).filter(now.times()::isUp);
+            if (primary.isPresent()
+                    && !partition.recovering()
+                    && !now.topology().splitting().containsKey(partition.id())) {
+                Move move = moves.get(partition.id());
+                target(partition, primary.get(), move, now).ifPresent(candidate -> all.put(partition.id(), candidate));
+            }
+        }
+        return all;
+    }
+
+    private Optional<Wanted> target(PartitionInfo partition, NodeId primary, Move move, ReconcileContext now) {
+        boolean isUrgent = isLeaving(now.topology(), primary);
+        if (move != null && !isUrgent || primary.equals(partition.preferredPrimary()) && !isUrgent) {
+            return Optional.empty();
+        }
+        Optional<NodeId> best = best(partition, move, now);
+        if (best.isEmpty() || best.get().equals(primary)) {
+            return Optional.empty();
+        }
+        long left = settings.returnAfterNanos() - now.times().healthyFor(best.get());
+        if (!isUrgent && left > 0) {
+            nextAt = Math.min(nextAt, now.nowNanos() + left);
+            return Optional.empty();
+        }
+        return best.map(target -> new Wanted(partition, target, isUrgent));
+    }
+
+    /** The first voter in the order of preference that is healthy and will stay. */
+    private static Optional<NodeId> best(PartitionInfo partition, Move move, ReconcileContext now) {
+        return partition.voters().stream()
+                .filter(now.times()::isHealthy)
+                .filter(node -> !isLeaving(now.topology(), node))
+                .filter(node -> move == null || !move.from().equals(Optional.of(node)))
+                .findFirst();
+    }
+
+    private static boolean isLeaving(Topology topology, NodeId node) {
+        return topology.node(node).filter(NodeInfo::draining).isPresent();
+    }
+}

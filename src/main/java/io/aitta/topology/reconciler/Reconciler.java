@@ -1,0 +1,303 @@
+package io.aitta.topology.reconciler;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.raft.Term;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.PlannedMove;
+import io.aitta.topology.Preference;
+import io.aitta.topology.Primary;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.BeginMoves;
+import io.aitta.topology.TopologyCommand.BeginSplits;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.TopologyCommand.PlannedSplit;
+import io.aitta.topology.balancer.Planner;
+import io.aitta.topology.balancer.SpaceShortage;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+
+/**
+ * The orchestrator's control loop: it starts the moves that the {@link Planner} proposes, advances them by
+ * {@link MoveSteps}, completes them, begins the splits that the {@link SplitPolicy} wants, and transfers primary roles
+ * to the preferred replicas. Deterministic: its inputs
+ * are the time, the state of the nodes and reports on groups; its outputs are commands for the topology and for
+ * primaries. Besides the topology, it only remembers how long nodes have been unreachable and what it has tried, so
+ * another instance can take over at any time.
+ *
+ * <p>Two instances can safely run at the same time. A write is rejected if the other instance has changed the topology.
+ * A replica command is bound to a primary's term, and its node checks it again ({@link MoveSteps#allows}). A report
+ * counts only if its node knew the relevant topology. Not thread-safe.
+ */
+public final class Reconciler {
+    /**
+     * @param maxMoves maximum moves in the cluster, at least 1
+     * @param maxMovesPerNode maximum moves to or from one node, at least 1
+     * @param maxTransfers maximum transfers of primaries in the cluster, at least 1
+     * @param repairAfterNanos time after which the replicas of a missing node are rebuilt elsewhere
+     * @param returnAfterNanos how long a preferred primary must have been up before it gets its role back
+     * @param targetTimeoutNanos time after which a move to a missing node is cancelled
+     * @param slowDownAfterNanos time after which writes are throttled if a learner with a complete snapshot has not
+     *     caught up
+     * @param balanceAutomatically whether new nodes, changed weights and splits start a rebalance
+     */
+    public record Settings(
+            int maxMoves,
+            int maxMovesPerNode,
+            int maxTransfers,
+            long repairAfterNanos,
+            long returnAfterNanos,
+            long targetTimeoutNanos,
+            long slowDownAfterNanos,
+            boolean balanceAutomatically,
+            SplitPolicy.Settings splits) {}
+
+    /**
+     * @param writes commands for the topology in this order; one epoch may have several
+     * @param commands commands for primaries
+     * @param watch partitions whose reports are needed for the next call
+     * @param planned number of moves that have not started
+     * @param shortages the moves that are not planned for lack of disk space
+     * @param wakeAtNanos when to call again at the latest; {@link Long#MAX_VALUE}: no limit
+     */
+    public record Actions(
+            List<TopologyCommand> writes,
+            List<ReplicaCommand> commands,
+            Set<PartitionId> watch,
+            int planned,
+            List<SpaceShortage> shortages,
+            long wakeAtNanos) {}
+
+    /** The maximum interval between reports of watched partitions. */
+    private static final long POLL_NANOS = 1_000_000_000L;
+    /** The interval at which waiting moves are considered again. */
+    static final long TURN_NANOS = 5_000_000_000L;
+
+    private final Settings settings;
+    private final NodeUptimes times = new NodeUptimes();
+    private final PendingCommands commands = new PendingCommands();
+    private final MoveBacklog backlog;
+    private final MoveDriver driver;
+    private final SplitPolicy policy;
+    private final PrimaryTransfers transfers;
+    private final MembershipAudit audit = new MembershipAudit();
+    private Optional<Topology> last = Optional.empty();
+    /**
+     * Tables that are due only because the nodes changed, and must not be balanced. Empty if balancing is automatic.
+     */
+    private final Set<String> dueByNodes = new HashSet<>();
+
+    public Reconciler(Settings settings) {
+        this(settings, Planner::plan);
+    }
+
+    /** @param planner used instead of {@link Planner#plan} */
+    public Reconciler(Settings settings, BiFunction<Topology, Planner.Conditions, Planner.Plan> planner) {
+        this.settings = settings;
+        this.backlog = new MoveBacklog(planner, settings);
+        this.driver = new MoveDriver(settings);
+        this.policy = new SplitPolicy(settings.splits());
+        this.transfers = new PrimaryTransfers(settings);
+    }
+
+    /**
+     * Decides the next actions. Must be called whenever the topology or the nodes change, when reports have arrived,
+     * and at the requested time. If a new plan is needed, this takes up to a second for 10,000 partitions.
+     *
+     * @param up nodes that can be reached now, without those whose disks hang
+     * @param unhealthy nodes that can be reached, but must not be given primaries
+     * @param usage measured after the last move has ended
+     * @param reports the newest report of each watched partition; some partitions may have none
+     * @param nowNanos a monotonic clock
+     * @param wallMillis Unix time in milliseconds, for display only
+     */
+    public Actions decide(
+            Topology topology,
+            Set<NodeId> up,
+            Set<NodeId> unhealthy,
+            ClusterUsage usage,
+            Map<PartitionId, PartitionReport> reports,
+            long nowNanos,
+            long wallMillis) {
+        Set<NodeId> back = times.update(topology, up, unhealthy, nowNanos, settings.repairAfterNanos());
+        var now = new ReconcileContext(topology, times, usage.disks(), reports, commands, nowNanos);
+        backlog.refresh(now);
+        driver.decide(now);
+        transfers.decide(now);
+        audit.decide(now);
+        List<PartitionId> recovered = recover(now);
+
+        var writes = new ArrayList<TopologyCommand>();
+        // These two commands come first, because they are only valid in the current epoch.
+        List<PlannedMove> begun = new ArrayList<>(backlog.begin(now));
+        begun.addAll(audit.missing());
+        writes.addAll(commandFor(begun, moves -> new BeginMoves(topology.epoch(), moves, wallMillis)));
+        List<PlannedSplit> splits = splits(now, usage);
+        writes.addAll(
+                commandFor(splits, all -> new BeginSplits(topology.epoch(), all, settings.balanceAutomatically())));
+        List<Preference> promoted = new ArrayList<>(audit.promoted());
+        promoted.addAll(driver.promoted());
+        writes.addAll(commandFor(promoted, TopologyCommand.ReportPromoted::new));
+        driver.cancels().forEach(id -> writes.add(new TopologyCommand.AbortMove(id)));
+        writes.addAll(commandFor(primaries(now), TopologyCommand.ReportPrimaries::new));
+        writes.addAll(commandFor(driver.ends(), ends -> new TopologyCommand.EndMoves(ends, wallMillis)));
+        writes.addAll(commandFor(recovered, TopologyCommand.ReportRecovered::new));
+        writes.addAll(forBalance(topology, up, back, splits));
+        writes.addAll(removals(topology, up));
+        last = Optional.of(topology);
+        Set<PartitionId> watch = watch(topology);
+        return new Actions(
+                writes,
+                commands.take(nowNanos),
+                watch,
+                backlog.size(),
+                backlog.shortages(),
+                wakeAt(topology, !watch.isEmpty(), nowNanos));
+    }
+
+    /** The splits that may begin now. Those that are stuck without a majority do not count towards the limit. */
+    private List<PlannedSplit> splits(ReconcileContext now, ClusterUsage usage) {
+        Topology topology = now.topology();
+        long halves = topology.splitting().keySet().stream()
+                .flatMap(id -> topology.partition(id).stream())
+                .filter(times::isMajorityUp)
+                .count();
+        return policy.wanted(topology, usage, now.nowNanos()).stream()
+                .filter(split -> audit.hasPassed(split.partition()))
+                .filter(split -> topology.partition(split.partition())
+                        .filter(times::isMajorityUp)
+                        .filter(topology::maySplit)
+                        .isPresent())
+                .limit(Math.max(0, settings.splits().maxConcurrent() - halves / 2))
+                .toList();
+    }
+
+    /** Returns one command for all the items, or no command if the list is empty. */
+    private static <T> List<TopologyCommand> commandFor(List<T> things, Function<List<T>, TopologyCommand> command) {
+        return things.isEmpty() ? List.of() : List.of(command.apply(things));
+    }
+
+    /**
+     * Primaries whose reports are newer than the topology. The topology must know them before their moves end. A
+     * removed replica may come back without its data, and must then ignore primaries of earlier terms.
+     */
+    private static List<TopologyCommand.PrimaryReport> primaries(ReconcileContext now) {
+        return now.reports().values().stream()
+                .filter(PartitionReport::serving)
+                .filter(report -> now.topology()
+                        .partition(report.partition())
+                        .filter(partition -> partition.isHeldBy(report.primary())
+                                && report.term().isNewerThan(partition.term()))
+                        .isPresent())
+                .sorted(Comparator.comparing(PartitionReport::partition))
+                .map(report -> new TopologyCommand.PrimaryReport(
+                        report.partition(), new Primary(report.term(), report.primary())))
+                .toList();
+    }
+
+    /** Sends recovery commands until the reports of the primaries show them as done. */
+    private List<PartitionId> recover(ReconcileContext now) {
+        var done = new ArrayList<PartitionId>();
+        for (PartitionInfo partition : now.topology().partitions()) {
+            if (!partition.recovering()) {
+                continue;
+            }
+            PartitionReport report = now.report(partition.id());
+            List<NodeId> survivors = partition.voters();
+            if (report != null
+                    && report.serving()
+                    && report.settled()
+                    && Set.copyOf(report.membership().voters()).equals(Set.copyOf(survivors))) {
+                done.add(partition.id());
+            } else {
+                survivors.stream()
+                        .filter(times::isUp)
+                        .forEach(survivor ->
+                                now.submit(new ReplicaCommand.Recover(partition.id(), survivor, Term.ZERO, survivors)));
+            }
+        }
+        return done;
+    }
+
+    private List<TopologyCommand> forBalance(
+            Topology topology, Set<NodeId> up, Set<NodeId> back, List<PlannedSplit> splits) {
+        var writes =
+                new ArrayList<>(commandFor(backlog.takePreferences(topology), TopologyCommand.PreferPrimaries::new));
+        var balanced = new HashSet<>(backlog.balanced(topology));
+        splits.forEach(split -> balanced.remove(split.partition().table()));
+        if (settings.balanceAutomatically()) {
+            // These nodes were lost, so their replicas were rebuilt elsewhere, and tables were placed without them.
+            if (!back.isEmpty()) {
+                writes.add(new ByAdmin(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()), up));
+                balanced.clear();
+            }
+        } else {
+            // Automatic balancing is off, so report these tables as balanced until the topology reflects that.
+            dueByNodes.addAll(newlyDueByNodes(topology));
+            dueByNodes.removeIf(
+                    table -> topology.table(table).filter(TableInfo::balanceDue).isEmpty());
+            balanced.addAll(dueByNodes);
+        }
+        writes.addAll(commandFor(
+                List.copyOf(balanced), tables -> new TopologyCommand.ReportBalanced(topology.epoch(), tables)));
+        return writes;
+    }
+
+    /** Tables that became due for balancing by a change of the nodes, not by an admin command. */
+    private List<String> newlyDueByNodes(Topology topology) {
+        if (last.isEmpty() || List.copyOf(last.get().nodes()).equals(List.copyOf(topology.nodes()))) {
+            return List.of();
+        }
+        return topology.tables().stream()
+                .filter(TableInfo::balanceDue)
+                .map(TableInfo::name)
+                .filter(table -> last.get()
+                        .table(table)
+                        .filter(before -> !before.balanceDue())
+                        .isPresent())
+                .toList();
+    }
+
+    /** Commands that remove the nodes that were declared lost and no longer hold replicas. */
+    private List<TopologyCommand> removals(Topology topology, Set<NodeId> up) {
+        return topology.nodes().stream()
+                .filter(node -> node.lost() && topology.partitionsOn(node.id()).isEmpty())
+                .<TopologyCommand>map(
+                        node -> new ByAdmin(new AdminCommand.RemoveNode(node.id(), !up.contains(node.id())), up))
+                .toList();
+    }
+
+    private Set<PartitionId> watch(Topology topology) {
+        var watch = new HashSet<PartitionId>();
+        topology.moves().inProgress().forEach(move -> watch.add(move.partition()));
+        topology.partitions().stream()
+                .filter(PartitionInfo::recovering)
+                .forEach(partition -> watch.add(partition.id()));
+        watch.addAll(topology.splitting().keySet());
+        watch.addAll(transfers.watched());
+        watch.addAll(audit.watched());
+        return watch;
+    }
+
+    private long wakeAt(Topology topology, boolean isWatching, long now) {
+        long at = Math.min(times.nextLossAt(settings.repairAfterNanos()), transfers.nextAt());
+        if (policy.isWatching(topology)) {
+            at = Math.min(at, now + settings.splits().intervalNanos());
+        }
+        if (isWatching) {
+            at = Math.min(at, now + POLL_NANOS);
+        }
+        return backlog.size() > 0 || !backlog.shortages().isEmpty() ? Math.min(at, now + TURN_NANOS) : at;
+    }
+}

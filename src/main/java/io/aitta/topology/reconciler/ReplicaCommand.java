@@ -1,0 +1,42 @@
+package io.aitta.topology.reconciler;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.raft.Term;
+import java.util.List;
+
+/**
+ * A command for a partition's primary. It is idempotent, and executed only while the node is primary in that term. The
+ * next {@link PartitionReport} shows the result.
+ */
+public sealed interface ReplicaCommand {
+    PartitionId partition();
+
+    /** The primary that executes the command. */
+    NodeId primary();
+
+    Term term();
+
+    record AddLearner(PartitionId partition, NodeId primary, Term term, NodeId learner) implements ReplicaCommand {}
+
+    record Promote(PartitionId partition, NodeId primary, Term term, NodeId learner) implements ReplicaCommand {}
+
+    record Remove(PartitionId partition, NodeId primary, Term term, NodeId member) implements ReplicaCommand {}
+
+    /** Transfer the primary role to {@code target}. */
+    record Transfer(PartitionId partition, NodeId primary, Term term, NodeId target) implements ReplicaCommand {}
+
+    /**
+     * Throttle writes so that the learner can catch up. This stops when the node is no longer a learner, when the
+     * term ends, or when the command was not repeated for some seconds.
+     */
+    record SlowDown(PartitionId partition, NodeId primary, Term term, NodeId learner) implements ReplicaCommand {}
+
+    /**
+     * Force recovery of the partition, because its majority is permanently lost. {@code primary} is one of the
+     * survivors. It makes {@code survivors} the whole group, and starts an election. {@code term} is ignored. Data that
+     * only the lost replicas had is lost.
+     */
+    record Recover(PartitionId partition, NodeId primary, Term term, List<NodeId> survivors)
+            implements ReplicaCommand {}
+}

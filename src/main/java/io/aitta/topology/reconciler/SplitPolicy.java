@@ -1,0 +1,152 @@
+package io.aitta.topology.reconciler;
+
+import com.google.common.math.IntMath;
+import io.aitta.common.KeyHash;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.topology.Halving;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand.PlannedSplit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Decides which partitions should split. Every partition makes log entries smaller and so writes more expensive, and
+ * none is ever merged. Therefore a split needs evidence that it helps. Deterministic; not thread-safe.
+ */
+public final class SplitPolicy {
+    /** See {@code aitta.split} in reference.conf. */
+    public record Settings(
+            boolean automatic,
+            long maxBytes,
+            long spreadBytes,
+            double maxBusy,
+            long busyForNanos,
+            long intervalNanos,
+            int maxConcurrent) {}
+
+    /** The balancer counts replicas, so with fewer partitions its rounding would leave the nodes uneven. */
+    private static final int PARTITIONS_PER_NODE = 2;
+
+    /** A split by size must be able to take this fraction of the threshold away from the largest bucket. */
+    private static final int MIN_DIVISIBLE_FRACTION = 4;
+
+    private record Owner(PartitionId partition, SlotRange slots) {}
+
+    private final Settings settings;
+    private Map<Owner, Long> busySince = Map.of();
+
+    SplitPolicy(Settings settings) {
+        this.settings = settings;
+    }
+
+    /** Whether sizes and loads matter now, so that {@link #wanted} must be called periodically. */
+    boolean isWatching(Topology topology) {
+        return settings.automatic()
+                && !topology.moves().balancingPaused()
+                && topology.tables().stream().anyMatch(TableInfo::isSharded);
+    }
+
+    /** The splits that are due, including those that have to wait. */
+    List<PlannedSplit> wanted(Topology topology, ClusterUsage measured, long nowNanos) {
+        ClusterUsage usage = isWatching(topology) ? measured : ClusterUsage.UNKNOWN;
+        List<NodeId> nodes = topology.nodes().stream()
+                .filter(NodeInfo::takesReplicas)
+                .map(NodeInfo::id)
+                .toList();
+        trackLoad(usage, nodes, nowNanos);
+        var splits = new ArrayList<PlannedSplit>();
+        for (TableInfo table :
+                topology.tables().stream().filter(TableInfo::isSharded).toList()) {
+            List<PartitionInfo> partitions = topology.partitionsOf(table.name());
+            var usages = partitions.stream()
+                    .flatMap(partition -> usage.of(partition).stream())
+                    .toList();
+            int toSpread = nodes.size() > table.replicas() ? partitionsToSpread(usages, nodes.size()) : 1;
+            if (toSpread > table.partitionsWanted()) {
+                splits.addAll(widest(partitions, toSpread, "to spread over " + nodes.size() + " nodes"));
+            } else if (table.awaitsSplits()) {
+                splits.addAll(widest(
+                        partitions, table.partitionsWanted(), "to reach " + table.partitionsWanted() + " partitions"));
+            } else {
+                usages.forEach(one -> reason(one, nowNanos)
+                        .ifPresent(reason -> splits.add(new PlannedSplit(one.partition(), 0, reason))));
+            }
+        }
+        return splits;
+    }
+
+    /** Only the widest partitions, so that the result does not depend on which of them have to wait. */
+    private static List<PlannedSplit> widest(List<PartitionInfo> partitions, int goal, String reason) {
+        var next = partitions.stream()
+                .sorted(Comparator.comparing(PartitionInfo::slots, Halving.WIDEST_FIRST))
+                .limit(goal - partitions.size())
+                .toList();
+        int width = Halving.buckets(next.get(0).slots());
+        return next.stream()
+                .filter(partition -> Halving.buckets(partition.slots()) == width)
+                .map(partition -> new PlannedSplit(partition.id(), goal, reason))
+                .toList();
+    }
+
+    /** A power of two, so that the partitions are equally large. */
+    private int partitionsToSpread(List<PartitionUsage> table, int nodes) {
+        long bytes = table.stream().mapToLong(SplitPolicy::divisibleBytes).sum();
+        int enough = Math.min(KeyHash.BUCKETS, IntMath.ceilingPowerOfTwo(PARTITIONS_PER_NODE * nodes));
+        return (int) Math.min(enough, Long.highestOneBit(bytes / settings.spreadBytes()));
+    }
+
+    /** The size, discounted if one bucket has nearly all of it: splitting around a huge hash tag gains nothing. */
+    private static long divisibleBytes(PartitionUsage usage) {
+        return Math.min(
+                usage.bytes(), MIN_DIVISIBLE_FRACTION * Math.max(0, usage.bytes() - usage.largestBucketBytes()));
+    }
+
+    private Optional<String> reason(PartitionUsage usage, long nowNanos) {
+        if (divisibleBytes(usage) > settings.maxBytes()) {
+            return Optional.of("at " + (usage.bytes() >> 20) + " MiB");
+        }
+        return Optional.ofNullable(busySince.get(new Owner(usage.partition(), usage.slots())))
+                .filter(since -> nowNanos - since >= settings.busyForNanos())
+                .map(since -> "for its load");
+    }
+
+    /** Remembers since when a second actor would have helped each partition, without interruption. */
+    private void trackLoad(ClusterUsage usage, List<NodeId> nodes, long nowNanos) {
+        boolean hasIdleCore = nodes.stream().anyMatch(usage.withIdleCore()::contains);
+        busySince = usage.partitions().values().stream()
+                .filter(one -> hasIdleCore
+                        && one.busy() >= settings.maxBusy()
+                        && one.hot().isEmpty())
+                .map(one -> new Owner(one.partition(), one.slots()))
+                .collect(Collectors.toMap(owner -> owner, owner -> busySince.getOrDefault(owner, nowNanos)));
+    }
+
+    /** Why an operator should look at a partition that no automatic split will help; empty if all is well. */
+    public static Optional<String> advice(Settings settings, TableInfo table, PartitionUsage usage) {
+        if (usage.hot().isPresent()) {
+            return usage.hot()
+                    .map(hot -> "gets " + hot.percent() + " % of its writes in slot " + hot.slot()
+                            + ", which no split can divide; 'aitta slow-log' shows the hot key");
+        }
+        boolean isLarge = usage.bytes() > settings.maxBytes();
+        String state =
+                isLarge ? "has " + (usage.bytes() >> 20) + " MiB" : "is " + Math.round(100 * usage.busy()) + " % busy";
+        if (!table.isSharded() && !table.isMeta() && (isLarge || usage.busy() >= settings.maxBusy())) {
+            return Optional.of(state + ": the table outgrows its single partition. To let it split: aitta table alter "
+                    + table.name() + " --sharded");
+        }
+        return usage.largestBucketBytes() > settings.maxBytes()
+                ? Optional.of(state + ", of which no split can divide " + (usage.largestBucketBytes() >> 20)
+                        + " MiB; look for a huge hash tag or collection")
+                : Optional.empty();
+    }
+}

@@ -1,0 +1,277 @@
+package io.aitta.topology.rules;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Move;
+import io.aitta.topology.Moves;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.PlannedMove;
+import io.aitta.topology.Preference;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.TopologyCommand.MoveEnd;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+
+/**
+ * Rules for the beginning, the progress and the end of moves. An admin command that breaks them is rejected. A planned
+ * move that breaks them is skipped.
+ */
+final class MoveRules {
+    private MoveRules() {}
+
+    // ---- by admin command ---------------------------------------------------------------------------------------
+
+    static TopologyBuilder beginManual(Topology topology, AdminCommand.MoveReplica command, ByAdmin now) {
+        PartitionInfo partition = Validation.partition(topology, command.table(), command.partition());
+        Validation.requireEpoch(topology, command.expectedEpoch());
+        command.from().ifPresent(from -> Validation.node(topology, from));
+        command.to().ifPresent(to -> Validation.node(topology, to));
+        Move inProgress = topology.moves().byPartition().get(partition.id());
+        if (inProgress != null) {
+            throw new Validation.Rejected(
+                    ErrorReason.MOVE_IN_PROGRESS,
+                    Validation.name(partition.id()) + " has a move in progress, number " + inProgress.id()
+                            + "; wait until it is over, or cancel it");
+        }
+        Validation.rejectIf(
+                topology.splitting().containsKey(partition.id()),
+                ErrorReason.MOVE_IN_PROGRESS,
+                Validation.name(partition.id()) + " is being split; wait until that is over");
+        checkNodes(partition, command.from(), command.to());
+        command.to().ifPresent(to -> {
+            Validation.requireUp(to, now.up());
+            Validation.requireNotDraining(Validation.node(topology, to));
+        });
+        // A replica that moves keeps its role.
+        var role = command.to().isPresent() && command.from().isPresent()
+                ? partition.replica(command.from().get()).orElseThrow().role()
+                : command.learner() ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER;
+        var move = new PlannedMove(partition.id(), command.to(), command.from(), role, MOVE_CAUSE_MANUAL);
+        checkNumber(partition, move);
+        checkQuorum(partition, move, now.up());
+
+        var next = topology.toBuilder();
+        Move begun = begin(next, move, now.nowMillis());
+        TableInfo table = topology.table(partition.id().table()).orElseThrow();
+        int wanted = table.replicasWantedOf(partition);
+        int before = partition.voters().size();
+        int after = votersAfter(partition, move);
+        boolean wouldBeUndone = after > before && after > wanted || after < before && after < wanted;
+        if (wouldBeUndone) {
+            next.put(begun.withReplicasBefore(OptionalInt.of(partition.replicasWanted())));
+            setReplicasWanted(next, partition.id(), after == table.replicas() ? 0 : after);
+        }
+        return next;
+    }
+
+    private static void checkNodes(PartitionInfo partition, Optional<NodeId> from, Optional<NodeId> to) {
+        Validation.rejectIf(
+                from.isEmpty() && to.isEmpty(),
+                ErrorReason.NODE_NOT_FOUND,
+                "no node is named; name the node that loses its replica of " + Validation.name(partition.id())
+                        + ", the node that gets one, or both");
+        Validation.rejectIf(
+                from.equals(to),
+                ErrorReason.ALREADY_A_REPLICA,
+                "a node cannot give its replica of " + Validation.name(partition.id())
+                        + " to itself; name another one");
+        from.ifPresent(node -> Validation.requireReplica(partition, node));
+        to.flatMap(partition::replica).ifPresent(held -> {
+            throw new Validation.Rejected(
+                    ErrorReason.ALREADY_A_REPLICA,
+                    "node " + held.node() + " holds a replica of " + Validation.name(partition.id()) + " already"
+                            + (held.role() == ReplicaInfo.Role.LEARNER ? ", a learner" : "")
+                            + "; choose a node that holds none");
+        });
+    }
+
+    private static void checkNumber(PartitionInfo partition, PlannedMove move) {
+        boolean isVoter = move.role() == ReplicaInfo.Role.VOTER;
+        int alike = (isVoter ? partition.voters() : partition.learners()).size();
+        Validation.rejectIf(
+                move.to().isPresent() && move.from().isEmpty() && alike >= TopologyState.MAX_REPLICAS,
+                ErrorReason.BAD_REPLICAS,
+                Validation.name(partition.id()) + " has " + alike + " " + (isVoter ? "voters" : "learners")
+                        + ", which is the maximum; remove one first");
+    }
+
+    /** Rejects a move if the partition has no majority of voters that are up, now or after the move. */
+    private static void checkQuorum(PartitionInfo partition, PlannedMove move, Set<NodeId> up) {
+        List<NodeId> voters = partition.voters();
+        var after = new HashSet<>(voters);
+        move.from().ifPresent(after::remove);
+        move.to().filter(to -> move.role() == ReplicaInfo.Role.VOTER).ifPresent(after::add);
+        String name = Validation.name(partition.id());
+        Validation.rejectIf(
+                after.isEmpty(),
+                ErrorReason.QUORUM_AT_RISK,
+                name + " would be left without a voter; add one on another node first");
+        Validation.rejectIf(
+                !isMajority(voters, up),
+                ErrorReason.QUORUM_AT_RISK,
+                name + " has no majority now: " + countIn(voters, up) + " of " + voters.size()
+                        + " voters are up; bring one back first");
+        Validation.rejectIf(
+                !isMajority(after, up),
+                ErrorReason.QUORUM_AT_RISK,
+                name + " would depend on nodes that are down: " + countIn(after, up) + " of " + after.size()
+                        + " voters would be up, no majority; bring one back first, or remove one that is down");
+    }
+
+    static boolean isMajority(Collection<NodeId> voters, Set<NodeId> up) {
+        return 2 * countIn(voters, up) > voters.size();
+    }
+
+    private static long countIn(Collection<NodeId> voters, Set<NodeId> up) {
+        return voters.stream().filter(up::contains).count();
+    }
+
+    private static int votersAfter(PartitionInfo partition, PlannedMove move) {
+        int voters = partition.voters().size();
+        if (move.to().isPresent() && move.role() == ReplicaInfo.Role.VOTER) {
+            voters++;
+        }
+        if (move.from().filter(partition.voters()::contains).isPresent()) {
+            voters--;
+        }
+        return voters;
+    }
+
+    // ---- by plan ------------------------------------------------------------------------------------------------
+
+    static TopologyBuilder beginPlanned(Topology topology, TopologyCommand.BeginMoves begin) {
+        Validation.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
+        var taken = new HashSet<>(topology.moves().byPartition().keySet());
+        taken.addAll(topology.splitting().keySet());
+        var next = topology.toBuilder();
+        for (PlannedMove move : begin.moves()) {
+            if (fits(topology, move) && taken.add(move.partition())) {
+                begin(next, move, begin.nowMillis());
+            }
+        }
+        return next;
+    }
+
+    private static boolean fits(Topology topology, PlannedMove move) {
+        try {
+            PartitionInfo partition = Validation.partition(topology, move.partition());
+            checkNodes(partition, move.from(), move.to());
+            checkNumber(partition, move);
+            move.to().ifPresent(to -> Validation.requireNotDraining(Validation.node(topology, to)));
+            return votersAfter(partition, move) > 0;
+        } catch (Validation.Rejected unfit) {
+            return false;
+        }
+    }
+
+    private static Move begin(TopologyBuilder next, PlannedMove plan, long nowMillis) {
+        var move = Move.begun(next.nextMoveId(), plan, nowMillis);
+        next.begin(move).describe("%s", Descriptions.begun(move));
+        return move;
+    }
+
+    // ---- progress and end ---------------------------------------------------------------------------------------
+
+    /** @param evenIfPromoted also cancel if the new replica is already a voter */
+    static TopologyBuilder cancel(Topology topology, long id, boolean evenIfPromoted) {
+        Move move = topology.moves().inProgress(id).orElseThrow(() -> isOver(topology.moves(), id));
+        if (move.cancelling()) {
+            return topology.toBuilder();
+        }
+        PartitionInfo partition = topology.partition(move.partition()).orElseThrow();
+        boolean isPromoted = !evenIfPromoted
+                && move.role() == ReplicaInfo.Role.VOTER
+                && move.to().filter(partition.voters()::contains).isPresent();
+        if (isPromoted) {
+            throw new Validation.Rejected(
+                    ErrorReason.MOVE_NOT_CANCELLABLE,
+                    "move " + move.id() + " cannot be cancelled any more: node "
+                            + move.to().get() + " is a voter already; wait until it is over, and move the replica"
+                            + " back");
+        }
+        var next = topology.toBuilder().put(move.cancelled()).describe("migration %d is being cancelled", id);
+        restoreReplicasWanted(topology, next, move);
+        return next;
+    }
+
+    private static Validation.Rejected isOver(Moves moves, long id) {
+        if (id <= 0 || id > moves.begun()) {
+            return new Validation.Rejected(
+                    ErrorReason.MOVE_NOT_FOUND,
+                    "there is no move " + Long.toUnsignedString(id) + "; list the migrations to see those in progress");
+        }
+        String how = moves.ended(id).map(ended -> " (" + ended.outcome() + ")").orElse("");
+        return new Validation.Rejected(
+                ErrorReason.MOVE_NOT_CANCELLABLE,
+                "move " + id + " is over" + how + "; to undo it, move the replica back");
+    }
+
+    /** Restores the wanted number of replicas, if the admin command for a move has changed it. */
+    static void restoreReplicasWanted(Topology topology, TopologyBuilder next, Move move) {
+        int wanted = topology.partition(move.partition()).orElseThrow().replicasWanted();
+        int before = move.replicasBefore().orElse(wanted);
+        if (before != wanted) {
+            setReplicasWanted(next, move.partition(), before);
+        }
+    }
+
+    private static void setReplicasWanted(TopologyBuilder next, PartitionId id, int wanted) {
+        String number = wanted == 0 ? "as many replicas as its table" : Descriptions.count(wanted, "replica");
+        next.update(id, partition -> partition.withReplicasWanted(wanted))
+                .describe("%s wants %s", Descriptions.of(id), number);
+    }
+
+    /**
+     * Accepts reports that learners have become voters. Reports about replicas that are not learners change nothing.
+     */
+    static TopologyBuilder promoted(Topology topology, TopologyCommand.ReportPromoted report) {
+        var next = topology.toBuilder();
+        for (Preference promoted : new LinkedHashSet<>(report.promoted())) {
+            PartitionId id = promoted.partition();
+            NodeId node = promoted.primary();
+            if (topology.partition(id)
+                    .filter(partition -> partition.learners().contains(node))
+                    .isPresent()) {
+                next.update(id, partition -> partition.withRole(ReplicaInfo.voter(node)))
+                        .describe("the replica of %s on node %s became a voter", Descriptions.of(id), node);
+            }
+        }
+        return next;
+    }
+
+    static TopologyBuilder end(Topology topology, TopologyCommand.EndMoves command) {
+        var ends = new HashMap<Long, MoveEnd>();
+        command.ends().forEach(end -> ends.putIfAbsent(end.id(), end));
+        var next = topology.toBuilder();
+        for (Move move : topology.moves().inProgress()) {
+            MoveEnd end = ends.get(move.id());
+            if (end == null) {
+                continue;
+            }
+            boolean isDone = end.outcome() == Move.Outcome.DONE;
+            if (!isDone) {
+                restoreReplicasWanted(topology, next, move);
+            }
+            next.update(move.partition(), partition -> move.ended(partition, isDone))
+                    .end(move, end.outcome(), end.message(), command.nowMillis())
+                    .describe("%s", Descriptions.ended(end));
+        }
+        return next;
+    }
+}

@@ -1,0 +1,187 @@
+package io.aitta.topology.rules;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.record.v1.RemovedNodeRecord;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.balancer.UnmovableReplicas;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+
+/** Rules for nodes that join and leave, and for admin commands on nodes. */
+final class NodeRules {
+    private static final Pattern ZONE = Pattern.compile("[a-zA-Z0-9_.-]{1,64}");
+
+    private NodeRules() {}
+
+    static void checkZone(String zone) {
+        Validation.rejectIf(
+                !ZONE.matcher(zone).matches(),
+                ErrorReason.BAD_ZONE,
+                "zone '" + zone + "' is not 1 to 64 characters of a-z, A-Z, 0-9, '-', '_' and '.'");
+    }
+
+    static TopologyBuilder register(Topology topology, TopologyCommand.RegisterNode register) {
+        NodeInfo node = register.node();
+        for (RemovedNodeRecord removed : topology.removed()) {
+            Validation.rejectIf(
+                    removed.getIncarnation().equals(node.incarnation()),
+                    ErrorReason.NODE_REMOVED,
+                    "node " + removed.getNode() + " was removed from the cluster in epoch " + removed.getRemovedEpoch()
+                            + " and its data directory is out of date; to use it again, start it with an empty data"
+                            + " directory");
+        }
+        NodeInfo known = topology.node(node.id()).orElse(null);
+        if (known == null) {
+            return withBalance(topology, add(topology.toBuilder(), node), true);
+        }
+        Validation.rejectIf(
+                !known.incarnation().equals(node.incarnation()),
+                ErrorReason.NODE_ID_IN_USE,
+                TopologyState.nodeIdInUse(node.id()));
+        var changed = node.withOverridesOf(known);
+        var next = topology.toBuilder();
+        if (!changed.equals(known)) {
+            next.put(changed).describe("node %s changed its address, zone or weight", Descriptions.of(changed));
+        }
+        return withBalance(topology, next, affectsBalance(known, changed));
+    }
+
+    static TopologyBuilder add(TopologyBuilder next, NodeInfo node) {
+        return next.put(node).describe("node %s joined", Descriptions.of(node));
+    }
+
+    static TopologyBuilder setWeight(Topology topology, AdminCommand.SetNodeWeight set) {
+        NodeInfo node = Validation.node(topology, set.node());
+        Validation.rejectIf(
+                set.weight() < 0 || set.weight() > NodeInfo.MAX_WEIGHT,
+                ErrorReason.BAD_WEIGHT,
+                "a node has a weight of 0 to " + NodeInfo.MAX_WEIGHT + ", not "
+                        + Integer.toUnsignedString(set.weight()));
+        return overridden(topology, node, node.withWeight(set.weight()));
+    }
+
+    static TopologyBuilder setZone(Topology topology, AdminCommand.SetNodeZone set) {
+        NodeInfo node = Validation.node(topology, set.node());
+        checkZone(set.zone());
+        return overridden(topology, node, node.withZone(set.zone()));
+    }
+
+    static TopologyBuilder drain(Topology topology, AdminCommand.DrainNode drain, ByAdmin now) {
+        NodeInfo node = Validation.node(topology, drain.node());
+        drain.replacement().ifPresent(replacement -> checkReplacement(topology, drain, replacement, now.up()));
+        boolean somebody = topology.nodes().stream()
+                .anyMatch(other -> !other.equals(node) && now.up().contains(other.id()) && other.takesReplicas());
+        Validation.rejectIf(
+                !somebody,
+                ErrorReason.NOT_ENOUGH_NODES,
+                "node " + drain.node() + " is the last one that can hold replicas; start another one first, or undrain"
+                        + " one (it must be up and have a weight above 0)");
+        Topology after =
+                topology.toBuilder().put(node.drained(Optional.empty())).preview();
+        UnmovableReplicas.added(topology, after, now.up()).ifPresent(unmovable -> {
+            throw new Validation.Rejected(ErrorReason.NOT_ENOUGH_NODES, unmovableMessage(drain.node(), unmovable));
+        });
+        return overridden(topology, node, node.drained(drain.replacement()));
+    }
+
+    private static void checkReplacement(
+            Topology topology, AdminCommand.DrainNode drain, NodeId replacement, Set<NodeId> up) {
+        NodeInfo node = Validation.node(topology, replacement);
+        Validation.rejectIf(
+                replacement.equals(drain.node()),
+                ErrorReason.NOT_ENOUGH_NODES,
+                "node " + replacement + " cannot take its own place; name another node, or none");
+        Validation.requireUp(replacement, up);
+        Validation.requireNotDraining(node);
+        Validation.rejectIf(
+                node.weight() == 0,
+                ErrorReason.NOT_ENOUGH_NODES,
+                "node " + replacement + " has weight 0 and takes no replicas; give it a weight first, or choose"
+                        + " another one");
+    }
+
+    /**
+     * The message for a drain that would leave replicas without a place. Replicas that had none before do not count.
+     */
+    private static String unmovableMessage(NodeId drained, UnmovableReplicas unmovable) {
+        String table = unmovable.table();
+        String wanted = "node " + drained + " cannot be drained: table '" + table + "' wants " + unmovable.wanted();
+        boolean wouldBeEven = table.equals(TopologyState.META_TABLE) && unmovable.places() % 2 == 0;
+        int fewer = wouldBeEven ? unmovable.places() - 1 : unmovable.places();
+        return unmovable
+                .zone()
+                .map(zone -> wanted + " learner(s) of each partition in zone '" + zone + "', and " + unmovable.places()
+                        + " node(s) there would be left for them (up, with a weight above 0 and without another"
+                        + " replica of it); start another one there first, or lower the number: aitta table"
+                        + " set-learners " + table + " " + zone + " " + unmovable.places())
+                .orElseGet(() -> wanted + " replicas of each partition, and " + unmovable.places()
+                        + " node(s) would be left that can hold them (up, not being drained and with a weight"
+                        + " above 0); start another one first, or lower the number: aitta table set-replicas "
+                        + table + " " + fewer);
+    }
+
+    static TopologyBuilder undrain(Topology topology, AdminCommand.UndrainNode undrain) {
+        NodeInfo node = Validation.node(topology, undrain.node());
+        return overridden(topology, node, node.undrained());
+    }
+
+    static TopologyBuilder remove(Topology topology, AdminCommand.RemoveNode remove, ByAdmin now) {
+        NodeId id = remove.node();
+        NodeInfo node = Validation.node(topology, id);
+        Validation.rejectIf(
+                topology.nodes().size() == 1,
+                ErrorReason.NOT_ENOUGH_NODES,
+                "node " + id + " is the last one of the cluster and cannot be removed");
+        int held = topology.partitionsOn(id).size();
+        if (held == 0) {
+            return withBalance(topology, topology.toBuilder().remove(id).describe("node %s was removed", id), true);
+        }
+        Validation.rejectIf(
+                !remove.force(),
+                ErrorReason.NODE_NOT_EMPTY,
+                "node " + id + " holds " + held + " replica(s); drain it and wait until it is empty, or use --force if"
+                        + " it is gone for good");
+        Validation.rejectIf(
+                now.up().contains(id),
+                ErrorReason.NODE_IS_UP,
+                "node " + id + " is up and holds " + held + " replica(s); drain it and remove it when it is empty, or"
+                        + " stop it first");
+        Validation.rejectIf(
+                topology.partition(PartitionId.META)
+                        .filter(meta -> meta.voters().equals(List.of(id)))
+                        .isPresent(),
+                ErrorReason.NOT_ENOUGH_NODES,
+                "node " + id + " alone holds the topology (table '_meta'); without it the cluster cannot be changed any"
+                        + " more: start it again");
+        return overridden(topology, node, node.declaredLost());
+    }
+
+    // ---- what follows -------------------------------------------------------------------------------------------
+
+    private static TopologyBuilder overridden(Topology topology, NodeInfo node, NodeInfo after) {
+        if (after.equals(node)) {
+            return topology.toBuilder();
+        }
+
+        boolean isBack = node.draining() && !after.draining();
+        var next = topology.toBuilder().put(after).describe("node %s: %s", node.id(), Descriptions.overrides(after));
+        return withBalance(topology, next, isBack || affectsBalance(node, after));
+    }
+
+    private static boolean affectsBalance(NodeInfo before, NodeInfo after) {
+        return before.weight() != after.weight() || !before.zone().equals(after.zone());
+    }
+
+    private static TopologyBuilder withBalance(Topology topology, TopologyBuilder next, boolean due) {
+        return due ? TableRules.setBalanceDue(next, topology.tables(), true) : next;
+    }
+}

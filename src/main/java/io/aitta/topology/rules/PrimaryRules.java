@@ -1,0 +1,151 @@
+package io.aitta.topology.rules;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.raft.Term;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Move;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Preference;
+import io.aitta.topology.Primary;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import io.aitta.topology.TopologyCommand.PrimaryReport;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/** Rules for primaries: reports of new ones, preferred ones, and recovery when a majority is lost. */
+final class PrimaryRules {
+    private PrimaryRules() {}
+
+    /**
+     * Accepts reports of new primaries. Reports for unknown partitions, from other nodes or with old terms change
+     * nothing.
+     */
+    static TopologyBuilder report(Topology topology, TopologyCommand.ReportPrimaries report) {
+        var news = new TreeMap<PartitionId, Primary>();
+        for (PrimaryReport reported : report.reports()) {
+            PartitionInfo partition = topology.partition(reported.partition()).orElse(null);
+            if (partition == null || !partition.isHeldBy(reported.primary().node())) {
+                continue;
+            }
+            Primary rival = news.get(reported.partition());
+            Term newest = rival != null ? rival.term() : partition.term();
+            if (reported.primary().term().isNewerThan(newest)) {
+                news.put(reported.partition(), reported.primary());
+            }
+        }
+        var next = topology.toBuilder();
+        news.forEach((id, primary) -> {
+            next.update(id, partition -> partition.withPrimary(primary));
+            next.describe(
+                    "node %s is primary of %s in term %d",
+                    primary.node(), Descriptions.of(id), primary.term().value());
+        });
+        return next;
+    }
+
+    static TopologyBuilder preferOne(Topology topology, AdminCommand.PreferPrimary command, ByAdmin now) {
+        PartitionInfo partition = Validation.partition(topology, command.table(), command.partition());
+        var next = prefer(
+                topology, new TopologyCommand.PreferPrimaries(List.of(new Preference(partition.id(), command.node()))));
+        Validation.requireUp(command.node(), now.up());
+        return next;
+    }
+
+    /** Sets preferred primaries. If one of them is impossible, none is set. */
+    static TopologyBuilder prefer(Topology topology, TopologyCommand.PreferPrimaries prefer) {
+        // If a partition is named twice, the last preference counts.
+        var asked = new TreeMap<PartitionId, NodeId>();
+        for (Preference preference : prefer.preferences()) {
+            PartitionInfo partition = Validation.partition(topology, preference.partition());
+            Validation.node(topology, preference.primary());
+            Validation.requireReplica(partition, preference.primary());
+            Validation.rejectIf(
+                    !partition.voters().contains(preference.primary()),
+                    ErrorReason.NOT_A_REPLICA,
+                    "node " + preference.primary() + " holds " + Validation.name(partition.id())
+                            + " as a learner, which cannot be primary; choose a voter: "
+                            + Validation.names(partition.voters()));
+            asked.put(preference.partition(), preference.primary());
+        }
+        var next = topology.toBuilder();
+        asked.forEach((id, node) -> {
+            if (!topology.partition(id).orElseThrow().preferredPrimary().equals(node)) {
+                next.update(id, partition -> partition.withOrder(node, 0))
+                        .describe("%s prefers node %s as its primary", Descriptions.of(id), node);
+            }
+        });
+        return next;
+    }
+
+    static TopologyBuilder recover(Topology topology, AdminCommand.RecoverPartition recover, ByAdmin now) {
+        PartitionInfo partition = Validation.partition(topology, recover.table(), recover.partition());
+        for (NodeId survivor : recover.survivors()) {
+            Validation.node(topology, survivor);
+            Validation.requireReplica(partition, survivor);
+            Validation.requireUp(survivor, now.up());
+        }
+        List<NodeId> holders =
+                partition.replicas().stream().map(ReplicaInfo::node).toList();
+        Validation.rejectIf(
+                recover.survivors().isEmpty(),
+                ErrorReason.NOT_A_REPLICA,
+                Validation.name(partition.id()) + " cannot be recovered without a survivor; name a node that is up: "
+                        + namesOfUp(holders, now.up()));
+        // The learner of a move may or may not have become a voter, so the group may have lost either majority.
+        var voters = new LinkedHashSet<>(partition.voters());
+        Move move = topology.moves().byPartition().get(partition.id());
+        if (move != null && move.role() == ReplicaInfo.Role.VOTER) {
+            move.to().ifPresent(voters::add);
+        }
+        Validation.rejectIf(
+                MoveRules.isMajority(partition.voters(), now.up()) && MoveRules.isMajority(voters, now.up()),
+                ErrorReason.RECOVERY_NOT_NEEDED,
+                Validation.name(partition.id()) + " has a majority of voters that are up ("
+                        + namesOfUp(partition.voters(), now.up()) + " of " + Validation.names(partition.voters())
+                        + ") and needs no recovery");
+        // The survivors keep their order of preference.
+        List<NodeId> survivors =
+                holders.stream().filter(recover.survivors()::contains).toList();
+        var next = topology.toBuilder()
+                .put(Validation.table(topology, recover.table()).afterRecovery());
+        if (move != null) {
+            MoveRules.restoreReplicasWanted(topology, next, move);
+            String why = "the partition was recovered with " + Validation.names(survivors) + " alone";
+            next.end(move, Move.Outcome.FAILED, why, now.nowMillis());
+        }
+        // The survivors may not have applied a split yet. Then the child gets its members from the recovered parent.
+        Stream.of(partition.id(), topology.splitting().get(partition.id()))
+                .filter(Objects::nonNull)
+                .forEach(id -> next.update(id, lost -> lost.recovering(Set.copyOf(survivors)))
+                        .describe(
+                                "%s continues with %s alone: data that only its other replicas had is lost",
+                                Descriptions.of(id), Descriptions.nodes(survivors)));
+        return next;
+    }
+
+    private static String namesOfUp(List<NodeId> nodes, Set<NodeId> up) {
+        return Validation.names(nodes.stream().filter(up::contains).toList());
+    }
+
+    static TopologyBuilder recovered(Topology topology, TopologyCommand.ReportRecovered report) {
+        var next = topology.toBuilder();
+        for (PartitionId id : new TreeSet<>(report.partitions())) {
+            if (topology.partition(id).filter(PartitionInfo::recovering).isPresent()) {
+                next.update(id, partition -> partition.withRecovering(false))
+                        .describe("%s has recovered", Descriptions.of(id));
+            }
+        }
+        return next;
+    }
+}

@@ -1,0 +1,82 @@
+package io.aitta.topology.rules;
+
+import io.aitta.common.KeyHash;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.ClusterLimits;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.TopologyCommand;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
+
+/**
+ * Rules for splits. One epoch shrinks the parent and adds the child on the same nodes. The parent's primary does the
+ * rest, so a split that has begun needs no orchestrator, and cannot be cancelled.
+ */
+final class SplitRules {
+    private SplitRules() {}
+
+    static TopologyBuilder request(Topology topology, AdminCommand.SplitTable split) {
+        String name = split.name();
+        TableInfo table = Validation.ordinaryTable(topology, name, "split");
+        int wanted = split.partitions().orElse(table.partitions());
+        Validation.rejectIf(
+                !table.isSharded(),
+                ErrorReason.BAD_PARTITIONS,
+                "table '" + name + "' is a single-partition table; convert it first: aitta table alter " + name
+                        + " --sharded");
+        Validation.rejectIf(
+                wanted < table.partitions() || wanted > KeyHash.BUCKETS,
+                ErrorReason.BAD_PARTITIONS,
+                "table '" + name + "' can have " + table.partitions() + " to " + KeyHash.BUCKETS + " partitions, not "
+                        + Integer.toUnsignedString(wanted) + "; partitions are never merged");
+        TableInfo changed = table.withPartitionsWanted(wanted);
+        TableRules.checkLimits(topology, changed, ErrorReason.BAD_PARTITIONS);
+        var next = topology.toBuilder();
+        if (changed.equals(table)) {
+            return next;
+        }
+        next.put(changed).describe("table '%s' wants %s", name, Descriptions.count(wanted, "partition"));
+        return wanted == table.partitions() ? TableRules.setBalanceDue(next, List.of(changed), true) : next;
+    }
+
+    static TopologyBuilder begin(Topology topology, TopologyCommand.BeginSplits begin) {
+        Validation.requireEpoch(topology, OptionalLong.of(begin.expected().value()));
+        var next = topology.toBuilder();
+        var tables = new HashMap<String, TableInfo>();
+        topology.tables().forEach(table -> tables.put(table.name(), table));
+        var begun = new HashSet<PartitionId>();
+        for (var split : begin.splits()) {
+            PartitionId id = split.partition();
+            if (topology.partition(id).filter(topology::maySplit).isEmpty() || !begun.add(id)) {
+                continue;
+            }
+            TableInfo grown = tables.get(id.table()).afterSplit();
+            // Near the cluster's limits, the table grows as far as it can.
+            Stream.of(grown.withPartitionsWanted(Math.max(grown.partitionsWanted(), split.goal())), grown)
+                    .filter(table -> ClusterLimits.allow(tables.values(), table))
+                    .findFirst()
+                    .ifPresent(table -> {
+                        PartitionInfo child = next.split(id);
+                        boolean isDue = table.balanceDue() || begin.balance() && !table.awaitsSplits();
+                        tables.put(table.name(), table.withBalanceDue(isDue));
+                        next.put(tables.get(table.name()))
+                                .describe(
+                                        "%s was split %s: partition %d owns slots %d to %d",
+                                        Descriptions.of(id),
+                                        split.reason(),
+                                        child.id().partition(),
+                                        child.slots().first(),
+                                        child.slots().last());
+                    });
+        }
+        return next;
+    }
+}

@@ -1,0 +1,159 @@
+package io.aitta.topology.rules;
+
+import io.aitta.common.KeyHash;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.Rejection;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyBuilder;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.ByAdmin;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+
+/**
+ * The rules for changes of the topology. {@link #decide} returns the topology that follows from a command.
+ *
+ * <p>The rules themselves are in {@link TableRules}, {@link NodeRules}, {@link MoveRules},
+ * {@link SplitRules} and {@link PrimaryRules}.
+ */
+public final class TopologyState {
+    public static final String META_TABLE = PartitionId.META.table();
+    public static final int MAX_PARTITIONS = KeyHash.BUCKETS;
+    /** The maximum number of voters of a partition, and of its learners in one zone. */
+    public static final int MAX_REPLICAS = 7;
+
+    private interface CommandRule<O> {
+        TopologyBuilder apply(Topology topology, O adminCommand, ByAdmin now);
+    }
+
+    private static final Map<Class<?>, BiFunction<Topology, TopologyCommand, TopologyBuilder>> RULES = new HashMap<>();
+    private static final Map<Class<?>, CommandRule<AdminCommand>> COMMAND_RULES = new HashMap<>();
+
+    static {
+        rule(TopologyCommand.BootstrapCluster.class, TopologyState::bootstrap);
+        rule(TopologyCommand.RegisterNode.class, NodeRules::register);
+        rule(TopologyCommand.BeginMoves.class, MoveRules::beginPlanned);
+        rule(TopologyCommand.BeginSplits.class, SplitRules::begin);
+        rule(TopologyCommand.AbortMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), true));
+        rule(TopologyCommand.ReportPromoted.class, MoveRules::promoted);
+        rule(TopologyCommand.EndMoves.class, MoveRules::end);
+        rule(TopologyCommand.ReportBalanced.class, TableRules::balanced);
+        rule(TopologyCommand.ReportPrimaries.class, PrimaryRules::report);
+        rule(TopologyCommand.PreferPrimaries.class, PrimaryRules::prefer);
+        rule(TopologyCommand.ReportRecovered.class, PrimaryRules::recovered);
+        rule(
+                ByAdmin.class,
+                (topology, now) -> COMMAND_RULES.get(now.command().getClass()).apply(topology, now.command(), now));
+
+        commandRule(AdminCommand.CreateTable.class, TableRules::create);
+        commandRule(AdminCommand.AlterTable.class, TableRules::alter);
+        commandRule(AdminCommand.SplitTable.class, SplitRules::request);
+        commandRule(AdminCommand.DropTable.class, TableRules::drop);
+        commandRule(AdminCommand.SetReplicas.class, TableRules::setReplicas);
+        commandRule(AdminCommand.SetLearners.class, TableRules::setLearners);
+        commandRule(AdminCommand.Rebalance.class, TableRules::rebalance);
+        commandRule(AdminCommand.PauseBalancing.class, TableRules::pauseBalancing);
+        commandRule(AdminCommand.SetNodeWeight.class, NodeRules::setWeight);
+        commandRule(AdminCommand.SetNodeZone.class, NodeRules::setZone);
+        commandRule(AdminCommand.DrainNode.class, NodeRules::drain);
+        commandRule(AdminCommand.UndrainNode.class, NodeRules::undrain);
+        commandRule(AdminCommand.RemoveNode.class, NodeRules::remove);
+        commandRule(AdminCommand.MoveReplica.class, MoveRules::beginManual);
+        commandRule(AdminCommand.CancelMove.class, (topology, move) -> MoveRules.cancel(topology, move.id(), false));
+        commandRule(AdminCommand.PreferPrimary.class, PrimaryRules::preferOne);
+        commandRule(AdminCommand.RecoverPartition.class, PrimaryRules::recover);
+    }
+
+    private TopologyState() {}
+
+    private static <C extends TopologyCommand> void rule(Class<C> kind, BiFunction<Topology, C, TopologyBuilder> rule) {
+        RULES.put(kind, (topology, command) -> rule.apply(topology, kind.cast(command)));
+    }
+
+    private static <O extends AdminCommand> void commandRule(Class<O> kind, CommandRule<O> rule) {
+        COMMAND_RULES.put(kind, (topology, adminCommand, now) -> rule.apply(topology, kind.cast(adminCommand), now));
+    }
+
+    private static <O extends AdminCommand> void commandRule(
+            Class<O> kind, BiFunction<Topology, O, TopologyBuilder> rule) {
+        commandRule(kind, (topology, adminCommand, now) -> rule.apply(topology, adminCommand));
+    }
+
+    static boolean knows(Class<?> kind) {
+        return RULES.containsKey(kind) || COMMAND_RULES.containsKey(kind);
+    }
+
+    /** Decides what a command changes. The topology itself stays as it is. */
+    public static Decision decide(Topology topology, TopologyCommand command) {
+        try {
+            TopologyBuilder next = RULES.get(command.getClass()).apply(topology, command);
+            return next.changes().isEmpty()
+                    ? new Decision.Unchanged()
+                    : new Decision.Changed(next.build(), next.changes());
+        } catch (Validation.Rejected rejected) {
+            return new Decision.Rejected(rejected.rejection());
+        }
+    }
+
+    /**
+     * Combines several commands into one epoch. Each is decided on the result of those before it.
+     *
+     * @param onRejected called for each rejected command, which is left out
+     */
+    public static Decision decideAll(
+            Topology topology, List<TopologyCommand> commands, BiConsumer<TopologyCommand, Rejection> onRejected) {
+        var changes = new ArrayList<String>();
+        Topology working = topology;
+        for (TopologyCommand command : commands) {
+            try {
+                TopologyBuilder next = RULES.get(command.getClass()).apply(working, command);
+                changes.addAll(next.changes());
+                working = next.preview();
+            } catch (Validation.Rejected rejected) {
+                onRejected.accept(command, rejected.rejection());
+            }
+        }
+        return changes.isEmpty()
+                ? new Decision.Unchanged()
+                : new Decision.Changed(working.toBuilder().build(), changes);
+    }
+
+    /** The message for a node whose data directory is not the one that the cluster knows. */
+    public static String nodeIdInUse(NodeId id) {
+        return "the cluster knows node " + id + " with another data directory; start it with that directory, or with"
+                + " another --node-id: it will be used as a new node";
+    }
+
+    private static TopologyBuilder bootstrap(Topology topology, TopologyCommand.BootstrapCluster bootstrap) {
+        if (topology.epoch().isNewerThan(Epoch.ZERO)) {
+            throw new IllegalArgumentException("cluster '" + topology.clusterId() + "' is bootstrapped already");
+        }
+        var withNodes = new Topology(Epoch.ZERO, bootstrap.clusterId(), bootstrap.nodes(), Map.of());
+        var next = withNodes.toBuilder().describe("cluster %s was bootstrapped", bootstrap.clusterId());
+        bootstrap.nodes().forEach(node -> NodeRules.add(next, node));
+        TableRules.add(
+                next,
+                new TableInfo(META_TABLE, Epoch.ZERO, 1, bootstrap.metaReplicas()),
+                List.of(bootstrap.metaMembers()));
+
+        var up = bootstrap.nodes().stream().map(NodeInfo::id).collect(Collectors.toSet());
+        if (decide(withNodes, new ByAdmin(bootstrap.firstTable(), up, bootstrap.defaultReplicas(), 0))
+                instanceof Decision.Changed created) {
+            created.next()
+                    .tables()
+                    .forEach(table -> next.put(table, created.next().partitionsOf(table.name())));
+            created.changes().forEach(change -> next.describe("%s", change));
+        }
+        return next;
+    }
+}

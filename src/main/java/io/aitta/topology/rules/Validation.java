@@ -1,0 +1,138 @@
+package io.aitta.topology.rules;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Rejection;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import java.util.Collection;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Validation shared by several rules. If one fails, it throws {@link Rejected}, which aborts the rule. */
+final class Validation {
+    private Validation() {}
+
+    /** Aborts a rule with a rejection, which {@link TopologyState#decide} returns. It has no stack trace. */
+    static final class Rejected extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        private final ErrorReason reason;
+
+        Rejected(ErrorReason reason, String message) {
+            super(message, null, false, false);
+            this.reason = reason;
+        }
+
+        Rejection rejection() {
+            return new Rejection(reason, getMessage());
+        }
+    }
+
+    static void rejectIf(boolean wrong, ErrorReason reason, String message) {
+        if (wrong) {
+            throw new Rejected(reason, message);
+        }
+    }
+
+    /** @param expected empty: any epoch */
+    static void requireEpoch(Topology topology, OptionalLong expected) {
+        rejectIf(
+                expected.isPresent() && expected.getAsLong() != topology.epoch().value(),
+                ErrorReason.STALE_EPOCH,
+                "the request is for epoch " + Long.toUnsignedString(expected.orElse(0))
+                        + ", but the topology is at epoch " + topology.epoch() + " now; read it again");
+    }
+
+    static TableInfo table(Topology topology, String name) {
+        rejectIf(topology.table(name).isEmpty(), ErrorReason.TABLE_NOT_FOUND, "there is no table '" + name + "'");
+        return topology.table(name).orElseThrow();
+    }
+
+    /** @param how the rejected action, for example "dropped" */
+    static TableInfo ordinaryTable(Topology topology, String name, String how) {
+        rejectIf(
+                name.startsWith("_"),
+                ErrorReason.TABLE_PROTECTED,
+                "table '" + name + "' is a system table and cannot be " + how);
+        return table(topology, name);
+    }
+
+    static PartitionInfo partition(Topology topology, String name, int number) {
+        int partitions = table(topology, name).partitions();
+        rejectIf(
+                number < 0 || number >= partitions,
+                ErrorReason.PARTITION_NOT_FOUND,
+                "table '" + name + "' has "
+                        + (partitions == 1 ? "partition 0 only" : "partitions 0 to " + (partitions - 1)) + ", not "
+                        + number);
+        return topology.partition(name, number).orElseThrow();
+    }
+
+    static PartitionInfo partition(Topology topology, PartitionId id) {
+        PartitionInfo partition = partition(topology, id.table(), id.partition());
+        rejectIf(
+                !partition.id().equals(id),
+                ErrorReason.TABLE_NOT_FOUND,
+                "table '" + id.table() + "' was dropped and created again; read the topology again");
+        return partition;
+    }
+
+    static NodeInfo node(Topology topology, NodeId node) {
+        rejectIf(topology.node(node).isEmpty(), ErrorReason.NODE_NOT_FOUND, noNodeMessage(topology, node));
+        return topology.node(node).orElseThrow();
+    }
+
+    private static String noNodeMessage(Topology topology, NodeId node) {
+        return topology.removed().stream()
+                .filter(gone -> gone.getNode().equals(node.value()))
+                .reduce((first, second) -> second)
+                .map(gone -> "node " + node + " was removed in epoch " + gone.getRemovedEpoch())
+                .orElseGet(() -> "there is no node " + node + "; the cluster has "
+                        + topology.nodes().stream()
+                                .map(known -> known.id().value())
+                                .limit(20)
+                                .collect(Collectors.joining(", "))
+                        + (topology.nodes().size() > 20 ? " and more" : ""));
+    }
+
+    static void requireUp(NodeId node, Set<NodeId> up) {
+        rejectIf(
+                !up.contains(node),
+                ErrorReason.NODE_NOT_UP,
+                "node " + node + " cannot be reached now; start it first, or choose another one");
+    }
+
+    static void requireNotDraining(NodeInfo node) {
+        rejectIf(
+                node.draining(),
+                ErrorReason.NODE_NOT_UP,
+                "node " + node.id()
+                        + " is being drained and takes no replicas; undrain it first, or choose another one");
+    }
+
+    static void requireReplica(PartitionInfo partition, NodeId node) {
+        rejectIf(
+                !partition.isHeldBy(node),
+                ErrorReason.NOT_A_REPLICA,
+                "node " + node + " holds no replica of " + name(partition.id()) + "; the nodes that hold one are "
+                        + names(partition.replicas().stream()
+                                .map(ReplicaInfo::node)
+                                .toList()));
+    }
+
+    /** For sentences: separated by commas; "none" if there are none. */
+    static String names(Collection<NodeId> nodes) {
+        return nodes.isEmpty() ? "none" : nodes.stream().map(NodeId::value).collect(Collectors.joining(", "));
+    }
+
+    /** The human-readable name of a partition. */
+    static String name(PartitionId id) {
+        return "partition " + id.partition() + " of table '" + id.table() + "'";
+    }
+}

@@ -1,0 +1,186 @@
+package io.aitta.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class SettingsTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void the_defaults_apply_without_configuration() {
+        Settings settings = Settings.load(ServeOptions.NONE);
+        assertThat(settings.node().id()).isEmpty();
+        assertThat(settings.node().host()).isEqualTo("127.0.0.1");
+        assertThat(settings.node().clusterPort()).isEqualTo(7401);
+        assertThat(settings.grpc())
+                .isEqualTo(new GrpcSettings(
+                        7400, 4096, Duration.ofSeconds(10), Duration.ofSeconds(60), Duration.ofMinutes(2), 65 << 20));
+        assertThat(settings.http().port()).isEqualTo(7402);
+        assertThat(settings.redis()).isEqualTo(new RedisSettings(true, 7403, 4096));
+        assertThat(settings.limits())
+                .isEqualTo(new LimitSettings(1024, 16 << 20, 10_000, 64 << 20, 4096, 0, 16_384, 16_384, 1024));
+    }
+
+    @Test
+    void flags_win_over_overrides_and_those_over_the_file() {
+        var options = new ServeOptions(
+                Optional.of(file("aitta { grpc.port = 1, http.port = 2, node { zone = a, weight = 3 } }")),
+                Map.of(
+                        "--node-id",
+                        "n7",
+                        "--data-dir",
+                        "/data/7",
+                        "--host",
+                        "host7",
+                        "--grpc-port",
+                        10,
+                        "--cluster-port",
+                        11,
+                        "--seeds",
+                        List.of("a:1", "[::1]:2")),
+                Map.of("aitta.grpc.port", "20", "aitta.http.port", "21"));
+        Settings settings = Settings.load(options);
+        assertThat(settings.grpc().port()).isEqualTo(10);
+        assertThat(settings.http().port()).isEqualTo(21);
+        assertThat(settings.node().zone()).isEqualTo("a");
+        assertThat(settings.node().weight()).isEqualTo(3);
+        assertThat(settings.node().id())
+                .hasValueSatisfying(id -> assertThat(id.value()).isEqualTo("n7"));
+        assertThat(settings.node().dataDir()).isEqualTo(Path.of("/data/7"));
+        assertThat(settings.node().host()).isEqualTo("host7");
+        assertThat(settings.node().clusterPort()).isEqualTo(11);
+        assertThat(settings.node().seeds()).containsExactly("a:1", "[::1]:2");
+    }
+
+    @Test
+    void a_list_can_be_overridden_by_its_elements_between_commas() {
+        var options = overriding("aitta.node.seeds", "a:1,b:2");
+        assertThat(Settings.load(options).node().seeds()).containsExactly("a:1", "b:2");
+    }
+
+    @Test
+    void libraries_keys_and_substitutions_pass_through() {
+        Path file = file("here = east\naitta.node.zone = ${here}-1\npekko.loglevel = DEBUG");
+        Settings settings = Settings.load(with(file));
+        assertThat(settings.node().zone()).isEqualTo("east-1");
+        assertThat(settings.config().getString("pekko.loglevel")).isEqualTo("DEBUG");
+    }
+
+    @Test
+    void an_unknown_key_is_named_with_its_place_and_the_nearest_one() {
+        Path file = file("# mine\naitta {\n  grpc.prot = 7400\n}");
+        rejected(with(file), "unknown key aitta.grpc.prot in " + file + ":3; did you mean aitta.grpc.port?");
+        rejected(
+                overriding("aitta.limits.value-byte", "1"),
+                "unknown key aitta.limits.value-byte in the command line; did you mean aitta.limits.value-bytes?");
+    }
+
+    @Test
+    void an_unknown_key_that_is_like_no_other_is_named_too() {
+        rejected(overriding("aitta.zebra.stripes", "1"), "unknown key aitta.zebra in the command line;");
+        rejected(with(file("aita.grpc.port = 1")), "unknown key aita in", "did you mean aitta?");
+    }
+
+    @Test
+    void a_section_is_not_a_value_and_a_value_no_section() {
+        rejected(overriding("aitta.grpc", "7400"), "aitta.grpc (the command line) is a section with keys of its own");
+        rejected(with(file("aitta.grpc.port.number = 1")), "aitta.grpc.port", ":1) is one value, not a section");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            value = {
+                "aitta.grpc.port | 70000 | a whole number from 0 to 65,535",
+                "aitta.grpc.port | http | a whole number from 0 to 65,535",
+                "aitta.http.port | -1 | a whole number from 0 to 65,535",
+                "aitta.node.weight | 10001 | a whole number from 0 to 10,000",
+                "aitta.node.host | 0.0.0.0 | a name or address by which other nodes",
+                "aitta.node.zone | a/b | 1 to 64 letters",
+                "aitta.node.data-dir | ' ' | the name of a directory",
+                "aitta.node.host | a_b | a name or address by which other nodes",
+                "aitta.node.seeds | ::1:7401 | HOST:PORT of other nodes",
+                "aitta.node.seeds | a_b:7401 | HOST:PORT of other nodes",
+                "aitta.node.seeds | a | HOST:PORT of other nodes",
+                "aitta.node.seeds | a:0 | HOST:PORT of other nodes",
+                "aitta.grpc.default-deadline | soon | a time from 1 ms to 3600 s",
+                "aitta.grpc.default-deadline | 2 minutes | no longer than aitta.grpc.max-deadline",
+                "aitta.limits.value-bytes | 65 MiB | a size from 1 to 67,108,864 bytes",
+                "aitta.limits.request-bytes | 1 KiB | auto, or at least four times key-bytes",
+                "aitta.limits.request-bytes | 257 MiB | a size from 1 to 268,435,456 bytes",
+            })
+    void the_error_for_an_invalid_value_names_the_allowed_ones(String key, String value, String right) {
+        rejected(overriding(key, value), key + " = ", value, "(the command line): must be " + right);
+    }
+
+    @Test
+    void a_flag_that_does_not_fit_is_named() {
+        var port = new ServeOptions(Optional.empty(), Map.of("--node-id", "N 1", "--grpc-port", 99_999), Map.of());
+        rejected(port, "aitta.grpc.port = 99999 (--grpc-port)");
+    }
+
+    @Test
+    void a_node_id_with_odd_characters_is_rejected() {
+        rejected(overriding("aitta.node.id", "N 1"), "node id 'N 1' is not 1 to 40 characters");
+    }
+
+    @Test
+    void a_file_that_is_missing_or_no_configuration_is_named() {
+        Path missing = directory.resolve("none.conf");
+        rejected(with(missing), "--config " + missing + ": there is no such file");
+        Path broken = file("aitta {\n  grpc.port = ");
+        rejected(with(broken), "--config " + broken + " cannot be read");
+        Path dangling = file("aitta.node.zone = ${nowhere}");
+        rejected(with(dangling), "--config " + dangling, "nowhere");
+    }
+
+    @Test
+    void an_override_with_an_invalid_key_is_rejected() {
+        rejected(overriding("aitta..port", "1"), "'aitta..port' is not a configuration key");
+    }
+
+    private static void rejected(ServeOptions options, String... parts) {
+        assertThatThrownBy(() -> Settings.load(options))
+                .isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll(parts);
+    }
+
+    private static ServeOptions overriding(String key, String value) {
+        return TestSettings.options(Optional.empty(), Map.of(key, value));
+    }
+
+    private static ServeOptions with(Path file) {
+        return TestSettings.options(Optional.of(file), Map.of());
+    }
+
+    private Path file(String text) {
+        try {
+            return Files.writeString(directory.resolve("aitta.conf"), text);
+        } catch (IOException failure) {
+            throw new AssertionError(failure);
+        }
+    }
+
+    @Test
+    void eachSizeLimitFollowsTheOtherAndTheMemory() {
+        var raised = Settings.of(Map.of("aitta.limits.value-bytes", "64 MiB")).limits();
+        assertThat(raised.requestBytes()).isEqualTo(256 << 20);
+        assertThatThrownBy(raised::requireHeap).hasMessageContaining("needs a heap of 4096 MiB");
+
+        var lowered = Settings.of(Map.of("aitta.limits.memory", "32 MiB")).limits();
+        assertThat(List.of(lowered.valueBytes(), lowered.requestBytes())).containsExactly(2 << 20, 8 << 20);
+    }
+}

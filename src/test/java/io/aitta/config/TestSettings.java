@@ -1,0 +1,18 @@
+package io.aitta.config;
+
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+
+/** Creates settings from configuration keys alone, as {@code serve -D} does. */
+public final class TestSettings {
+    private TestSettings() {}
+
+    public static Settings with(Map<String, String> keys) {
+        return Settings.load(options(Optional.empty(), keys));
+    }
+
+    static ServeOptions options(Optional<Path> file, Map<String, String> keys) {
+        return new ServeOptions(file, Map.of(), keys);
+    }
+}

@@ -1,0 +1,142 @@
+package io.aitta.orchestrator;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.typesafe.config.ConfigFactory;
+import io.aitta.Await;
+import io.aitta.common.NodeId;
+import io.aitta.health.ClusterMembers;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.membership.SeedElection.Announcement;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.typed.Cluster;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ClusterJoinerTest {
+    private static final NodeId N1 = new NodeId("n1");
+    private static final NodeId N2 = new NodeId("n2");
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+    @TempDir
+    Path directory;
+
+    private final ActorTestKit kit = ActorTestKit.create(
+            "ClusterJoinerTest",
+            ConfigFactory.parseMap(Map.of(
+                            "pekko.actor.provider", "cluster", "pekko.cluster.roles", ClusterMembers.rolesOf(N1, 7404)))
+                    .withFallback(ConfigFactory.parseResources("cluster-in-a-test.conf"))
+                    .withFallback(ConfigFactory.load()));
+    private final CompletableFuture<String> found = new CompletableFuture<>();
+    private final CompletableFuture<String> unreachableFrom = new CompletableFuture<>();
+    private final Map<String, String> names = new ConcurrentHashMap<>(Map.of("127.0.0.1", "127.0.0.1"));
+    private volatile String waitsFor = "";
+    private volatile boolean isRemoved;
+
+    @AfterEach
+    void stop() {
+        kit.shutdownTestKit();
+    }
+
+    @Test
+    void aRemovedNodeDoesNotOfferItsClusterToStartingNodes() {
+        // The starting node has the address of this actor system, so the responses arrive here.
+        var responses = kit.createTestProbe(ClusterJoiner.Greeting.class);
+        kit.spawn(
+                Behaviors.monitor(ClusterJoiner.Greeting.class, responses.ref(), Behaviors.ignore()),
+                ClusterJoiner.NAME);
+        var cluster = Cluster.get(kit.system());
+        String address = "127.0.0.1:" + cluster.selfMember().address().port().get();
+        var greeting = new ClusterJoiner.Greeting(new Announcement(N2, address, "", address, 0, "", 1, 0), true, 7404);
+        var joiner = start(List.of(), Optional.empty());
+        responses.awaitAssert(
+                TIMEOUT, () -> assertThat(cluster.selfMember().status()).isEqualTo(MemberStatus.up()));
+        joiner.tell(greeting);
+        assertThat(responses.receiveMessage(TIMEOUT).announcement().members()).isEqualTo(1);
+
+        isRemoved = true;
+        joiner.tell(greeting);
+        responses.expectNoMessage(Duration.ofMillis(300));
+    }
+
+    @Test
+    void aNodeThatWaitsToJoinLearnsTheReplicationPortsOfItsOwnClusterOnly() {
+        var meta = List.of(new KnownCluster.MetaMember(N1, "i1"), new KnownCluster.MetaMember(N2, "i2"));
+        var joiner = start(List.of("127.0.0.1:2"), Optional.of(new KnownCluster("ours", meta)));
+        joiner.tell(
+                new ClusterJoiner.Greeting(new Announcement(N2, "127.0.0.1:1", "other", "", 3, "", 1, 0), false, 1111));
+        joiner.tell(
+                new ClusterJoiner.Greeting(new Announcement(N2, "127.0.0.1:2", "ours", "", 3, "", 1, 0), false, 2222));
+        assertThat(found).succeedsWithin(TIMEOUT).isEqualTo("n2 at 127.0.0.1:2222");
+    }
+
+    @Test
+    void aNodeOnLoopbackStopsWhenASeedResolvesToAnotherMachine() {
+        start(List.of("seed.invalid:7401"), Optional.empty());
+        Await.until("the name is missed", () -> waitsFor.contains("seed.invalid:7401 (its name does not resolve)"));
+        names.put("seed.invalid", "192.0.2.7");
+        assertThat(unreachableFrom).succeedsWithin(TIMEOUT).isEqualTo("seed.invalid:7401");
+    }
+
+    @Test
+    void aNodeThatIsDownIsToldFromOneThatDoesNotRespond() throws Exception {
+        try (var paused = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            String address = "127.0.0.1:" + paused.getLocalPort();
+            start(List.of("127.0.0.1:1", address), Optional.empty());
+            Await.until(
+                    "both ports are probed",
+                    () -> waitsFor.contains("127.0.0.1:1 (nothing listens there)")
+                            && waitsFor.contains(address + " (it accepts connections"));
+        }
+    }
+
+    private InetAddress resolve(String host) throws UnknownHostException {
+        if (!names.containsKey(host)) {
+            throw new UnknownHostException(host);
+        }
+        return InetAddress.getByName(names.get(host));
+    }
+
+    private ActorRef<ClusterJoiner.Message> start(List<String> seeds, Optional<KnownCluster> known) {
+        var listener = new ClusterJoiner.Listener() {
+            @Override
+            public void waits(String why) {
+                waitsFor = why;
+            }
+
+            @Override
+            public void found(NodeId member, String host, int replicationPort) {
+                found.complete(member + " at " + host + ":" + replicationPort);
+            }
+
+            @Override
+            public void mustRestart() {}
+
+            @Override
+            public void unreachableFrom(String seed) {
+                unreachableFrom.complete(seed);
+            }
+
+            @Override
+            public void rejected(String message) {}
+        };
+        var view = TopologyView.start(kit.system(), new ClusterFile(directory));
+        var probe = new PortProbe(InetAddress.getLoopbackAddress(), "", this::resolve);
+        var search = new ClusterJoiner.Search(seeds, List.of(), Duration.ofMinutes(1), probe);
+        return kit.spawn(ClusterJoiner.create(N1, search, known, view, () -> isRemoved, listener));
+    }
+}

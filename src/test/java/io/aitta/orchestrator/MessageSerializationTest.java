@@ -1,0 +1,104 @@
+package io.aitta.orchestrator;
+
+import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
+
+import com.google.protobuf.ByteString;
+import com.typesafe.config.ConfigFactory;
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.partition.agent.NodeAgents;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Term;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Primary;
+import io.aitta.topology.TopologyCommand.PrimaryReport;
+import io.aitta.topology.balancer.SpaceShortage;
+import io.aitta.topology.membership.KnownCluster;
+import io.aitta.topology.membership.SeedElection;
+import io.aitta.topology.reconciler.PartitionUsage;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
+import org.apache.pekko.actor.testkit.typed.javadsl.SerializationTestKit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+
+class MessageSerializationTest {
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString(
+                    "pekko.actor.provider = local\n"
+                            + "pekko.actor.allow-java-serialization = off\n"
+                            + "pekko.actor.serialization-bindings { \"io.aitta.config.CborMessage\" = jackson-cbor }")
+            .withFallback(ConfigFactory.load()));
+
+    private final SerializationTestKit serialization = KIT.serializationTestKit();
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void messagesToTheOrchestratorRoundTrip() {
+        var registrar = KIT.<RegistrarMessage>createTestProbe().getRef();
+        var requester = new OrchestratorMessage.RequestInfo(
+                "r", true, 100, KIT.<OrchestratorReply>createTestProbe().getRef());
+        var node = OrchestratorTest.node("n1");
+        survives(new OrchestratorMessage.Hello(node, "a", Optional.of(cluster()), registrar));
+        survives(new OrchestratorMessage.Hello(node, "a", Optional.empty(), registrar));
+        survives(new OrchestratorMessage.Change(
+                new AdminCommand.CreateTable(
+                        "t", OptionalInt.of(4), OptionalInt.of(3), TableOptions.getDefaultInstance()),
+                requester));
+        survives(new OrchestratorMessage.Change(
+                new AdminCommand.AlterTable(
+                        "t",
+                        TableOptions.newBuilder()
+                                .setDefaultTimeToLiveMillis(5)
+                                .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+                                .build()),
+                requester));
+        survives(new OrchestratorMessage.Change(
+                new AdminCommand.CreateTable(
+                        "t", OptionalInt.empty(), OptionalInt.empty(), TableOptions.getDefaultInstance()),
+                requester));
+        survives(new OrchestratorMessage.Change(new AdminCommand.DropTable("t"), requester));
+        survives(new OrchestratorMessage.ReportPrimaries(
+                List.of(new PrimaryReport(new PartitionId("t", 1, 2), new Primary(new Term(3), new NodeId("n1"))))));
+        survives(new OrchestratorMessage.Change(new AdminCommand.SplitTable("t", OptionalInt.of(8)), requester));
+        survives(new OrchestratorMessage.Stop());
+    }
+
+    @Test
+    void aGreetingRoundTrips() {
+        var announcement = new SeedElection.Announcement(new NodeId("n1"), "a:1", "c", "a:1", 2, "a:1", 5, 4);
+        survives(new ClusterJoiner.Greeting(announcement, true, 7404));
+    }
+
+    @Test
+    void messagesFromTheOrchestratorRoundTrip() {
+        survives(new TopologyGossip.Flush());
+        survives(new OrchestratorReply.Done(4, 2));
+        survives(new OrchestratorReply.Rejected(ErrorReason.STALE_EPOCH, "sentence"));
+        survives(new OrchestratorReply.Unknown("sentence"));
+        var shortage = new SpaceShortage(MOVE_CAUSE_DRAIN, new NodeId("n1"), 2, 100);
+        survives(new OrchestratorReply.Status(OptionalInt.of(1), List.of(shortage)));
+        var hot = new PartitionUsage.HotSlot(3, ByteString.copyFromUtf8("k"), 60);
+        var primary = new PartitionUsage(new PartitionId("t", 1, 2), SlotRange.ALL, 7, 1, 0.5, Optional.of(hot));
+        survives(new NodeAgents.Usage(
+                -1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7)), List.of(primary), true));
+        survives(new RegistrarMessage.Welcome(cluster()));
+        survives(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "sentence"));
+    }
+
+    private void survives(Object message) {
+        serialization.verifySerialization(message, true);
+    }
+
+    private static KnownCluster cluster() {
+        return new KnownCluster("c", List.of(new KnownCluster.MetaMember(new NodeId("n1"), "i1")));
+    }
+}

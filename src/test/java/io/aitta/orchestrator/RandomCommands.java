@@ -1,0 +1,223 @@
+package io.aitta.orchestrator;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.proto.v1.MoveCause;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Term;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.Move;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PlannedMove;
+import io.aitta.topology.Preference;
+import io.aitta.topology.Primary;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Random;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/**
+ * Commands of all kinds, most of them sensible for a topology, some of them nonsense. Equal seeds give equal commands.
+ */
+final class RandomCommands {
+    private final Random random;
+    private final Topology topology;
+
+    private RandomCommands(Random random, Topology topology) {
+        this.random = random;
+        this.topology = topology;
+    }
+
+    static TopologyCommand next(long seed, Topology topology) {
+        var random = new Random(seed);
+        random.nextInt();
+        return new RandomCommands(random, topology).command();
+    }
+
+    private TopologyCommand command() {
+        return switch (random.nextInt(12)) {
+            case 0 -> new TopologyCommand.RegisterNode(newcomer());
+            case 1 -> new TopologyCommand.ReportPrimaries(some(this::report));
+            case 2 -> new TopologyCommand.BeginMoves(expected(), some(this::planned), random.nextInt(1_000));
+            case 3 -> new TopologyCommand.ReportPromoted(some(this::preference));
+            case 4 ->
+                random.nextInt(4) == 0
+                        ? new TopologyCommand.AbortMove(move())
+                        : new TopologyCommand.EndMoves(some(this::end), random.nextInt(1_000));
+            case 5 ->
+                switch (random.nextInt(4)) {
+                    case 2 ->
+                        new TopologyCommand.BeginSplits(
+                                expected(),
+                                some(() ->
+                                        new TopologyCommand.PlannedSplit(partition(), random.nextInt(5), "at random")),
+                                true);
+                    case 0 -> new TopologyCommand.PreferPrimaries(List.of(preference()));
+                    case 1 -> new TopologyCommand.ReportBalanced(expected(), some(this::table));
+                    default -> new TopologyCommand.ReportRecovered(some(this::partition));
+                };
+            case 6 -> recover();
+            default -> new TopologyCommand.ByAdmin(adminCommand(), up(), 3, random.nextInt(1_000));
+        };
+    }
+
+    private AdminCommand adminCommand() {
+        return switch (random.nextInt(18)) {
+            case 0 ->
+                new AdminCommand.CreateTable(
+                        "t" + random.nextInt(3),
+                        OptionalInt.of(random.nextInt(4)),
+                        random.nextBoolean() ? OptionalInt.of(random.nextInt(9)) : OptionalInt.empty(),
+                        TableOptions.getDefaultInstance());
+            case 1 ->
+                new AdminCommand.AlterTable(
+                        table(),
+                        TableOptions.newBuilder()
+                                .setDefaultTimeToLiveMillis(random.nextInt(5))
+                                .build());
+            case 2 -> new AdminCommand.DropTable("t" + random.nextInt(3));
+            case 3 -> new AdminCommand.SetNodeWeight(node(), random.nextInt(5) - 1);
+            case 4 ->
+                new AdminCommand.SetNodeZone(node(), List.of("a", "b", "?").get(random.nextInt(3)));
+            case 5 -> new AdminCommand.DrainNode(node(), perhaps(this::node));
+            case 6 -> new AdminCommand.UndrainNode(node());
+            case 7, 8 -> new AdminCommand.RemoveNode(node(), random.nextBoolean());
+            case 9 -> new AdminCommand.SetReplicas(table(), random.nextInt(9));
+            case 10 -> new AdminCommand.SetLearners(table(), random.nextBoolean() ? "a" : "b", random.nextInt(3));
+            case 11, 12, 13 -> {
+                var expected = random.nextInt(8) == 0 ? OptionalLong.of(random.nextInt(9)) : OptionalLong.empty();
+                yield new AdminCommand.MoveReplica(
+                        table(),
+                        random.nextInt(3),
+                        perhaps(this::node),
+                        perhaps(this::node),
+                        random.nextInt(3) == 0,
+                        expected);
+            }
+            case 14 -> new AdminCommand.CancelMove(move());
+            case 16 -> new AdminCommand.SplitTable(table(), OptionalInt.of(random.nextInt(9)));
+            case 15 -> new AdminCommand.PreferPrimary(table(), random.nextInt(3), node());
+            default ->
+                random.nextBoolean()
+                        ? new AdminCommand.Rebalance(perhaps(this::table), OptionalLong.empty())
+                        : new AdminCommand.PauseBalancing(random.nextBoolean());
+        };
+    }
+
+    /** A recovery of a partition that has lost most of its nodes, most of the time. */
+    private TopologyCommand recover() {
+        String table = table();
+        int number = random.nextInt(3);
+        List<NodeId> survivors = topology.partition(table, number)
+                .map(held -> held.replicas().stream()
+                        .map(ReplicaInfo::node)
+                        .filter(node -> random.nextInt(3) == 0)
+                        .toList())
+                .orElse(List.of());
+        Set<NodeId> up = random.nextInt(4) == 0 ? up() : Set.copyOf(survivors);
+        return new TopologyCommand.ByAdmin(new AdminCommand.RecoverPartition(table, number, survivors), up);
+    }
+
+    private NodeInfo newcomer() {
+        String name = "n" + random.nextInt(9);
+        return NodeInfo.unregistered(
+                new NodeId(name), "i-" + name + random.nextInt(2), name, 1, 2, 3, "a", random.nextInt(4));
+    }
+
+    private NodeId node() {
+        List<NodeInfo> nodes = List.copyOf(topology.nodes());
+        return random.nextInt(8) == 0
+                ? new NodeId("n" + random.nextInt(9))
+                : nodes.get(random.nextInt(nodes.size())).id();
+    }
+
+    private Set<NodeId> up() {
+        return topology.nodes().stream()
+                .map(NodeInfo::id)
+                .filter(node -> random.nextInt(8) > 0)
+                .collect(Collectors.toSet());
+    }
+
+    private String table() {
+        List<TableInfo> tables = List.copyOf(topology.tables());
+        return random.nextInt(8) == 0
+                ? "t" + random.nextInt(3)
+                : tables.get(random.nextInt(tables.size())).name();
+    }
+
+    private PartitionId partition() {
+        String name = table();
+        long epoch =
+                topology.table(name).map(table -> table.createdEpoch().value()).orElse(1L);
+        return new PartitionId(name, epoch + (random.nextInt(20) == 0 ? 1 : 0), random.nextInt(3));
+    }
+
+    private PlannedMove planned() {
+        return new PlannedMove(
+                partition(),
+                perhaps(this::node),
+                perhaps(this::node),
+                random.nextInt(3) == 0 ? ReplicaInfo.Role.LEARNER : ReplicaInfo.Role.VOTER,
+                MoveCause.forNumber(1 + random.nextInt(MoveCause.MOVE_CAUSE_BALANCE_VALUE)));
+    }
+
+    private Preference preference() {
+        List<Move> inProgress = topology.moves().inProgress();
+        if (!inProgress.isEmpty() && random.nextBoolean()) {
+            Move move = inProgress.get(random.nextInt(inProgress.size()));
+            return new Preference(move.partition(), move.to().orElseGet(this::node));
+        }
+        return new Preference(partition(), node());
+    }
+
+    private TopologyCommand.PrimaryReport report() {
+        PartitionId partition = partition();
+        NodeId primary = topology.partition(partition)
+                .map(held -> held.replicas()
+                        .get(random.nextInt(held.replicas().size()))
+                        .node())
+                .orElseGet(this::node);
+        return new TopologyCommand.PrimaryReport(partition, new Primary(new Term(1 + random.nextInt(20)), primary));
+    }
+
+    private TopologyCommand.MoveEnd end() {
+        var outcomes = Move.Outcome.values();
+        return new TopologyCommand.MoveEnd(
+                move(),
+                random.nextBoolean() ? Move.Outcome.DONE : outcomes[random.nextInt(outcomes.length)],
+                random.nextBoolean() ? "" : "why");
+    }
+
+    private long move() {
+        List<Move> inProgress = topology.moves().inProgress();
+        return inProgress.isEmpty() || random.nextInt(8) == 0
+                ? random.nextInt(20)
+                : inProgress.get(random.nextInt(inProgress.size())).id();
+    }
+
+    private Epoch expected() {
+        return random.nextInt(8) == 0 ? new Epoch(1) : topology.epoch();
+    }
+
+    private <T> Optional<T> perhaps(Supplier<T> one) {
+        return random.nextBoolean() ? Optional.of(one.get()) : Optional.empty();
+    }
+
+    private <T> List<T> some(Supplier<T> one) {
+        var all = new ArrayList<T>();
+        for (int i = random.nextInt(4); i >= 0; i--) {
+            all.add(one.get());
+        }
+        return all;
+    }
+}

@@ -1,0 +1,151 @@
+package io.aitta.security;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.math.BigInteger;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Date;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.bouncycastle.asn1.ASN1Encodable;
+import org.bouncycastle.asn1.ASN1ObjectIdentifier;
+import org.bouncycastle.asn1.x500.X500Name;
+import org.bouncycastle.asn1.x509.BasicConstraints;
+import org.bouncycastle.asn1.x509.Extension;
+import org.bouncycastle.asn1.x509.GeneralName;
+import org.bouncycastle.asn1.x509.GeneralNames;
+import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
+import org.bouncycastle.operator.OperatorCreationException;
+import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
+import org.bouncycastle.util.IPAddress;
+
+/** A certificate authority in a directory, with the files that {@code deploy/make-test-ca} makes. */
+public final class TestCa {
+    private static final String NAME = "CN=Aitta test CA";
+
+    private final Path dir;
+    /** Null if the script has made the files. */
+    private final KeyPair keys;
+
+    /** @param nodes such as {@code n1=127.0.0.1,localhost} */
+    public TestCa(Path dir, String... nodes) {
+        this(dir, newKeys());
+        issue(authority(), NAME, keys, Instant.now(), Extension.basicConstraints, new BasicConstraints(true));
+        Stream.of(nodes).forEach(node -> addNode(node, Instant.now()));
+    }
+
+    private TestCa(Path dir, KeyPair keys) {
+        this.dir = dir;
+        this.keys = keys;
+    }
+
+    /** Runs the script that docs/SECURITY.md recommends. It takes seconds, because each of its steps starts a JVM. */
+    public static TestCa byScript(Path dir, String... nodes) throws IOException, InterruptedException {
+        var command = new ArrayList<>(List.of("bash", "deploy/make-test-ca", dir.toString()));
+        command.addAll(List.of(nodes));
+        var builder = new ProcessBuilder(command).redirectErrorStream(true);
+        builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
+        builder.environment().put("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
+        var process = builder.start();
+        String output = new String(process.getInputStream().readAllBytes());
+        assertThat(process.waitFor()).as(output).isZero();
+        return new TestCa(dir, (KeyPair) null);
+    }
+
+    /** Adds a node whose certificate has expired. */
+    TestCa expired(String node) {
+        addNode(node, Instant.now().minus(Duration.ofDays(10)));
+        return this;
+    }
+
+    private void addNode(String node, Instant validAt) {
+        String name = node.substring(0, node.indexOf('='));
+        var hosts = Stream.of(node.substring(name.length() + 1).split(","))
+                .map(host ->
+                        new GeneralName(IPAddress.isValid(host) ? GeneralName.iPAddress : GeneralName.dNSName, host))
+                .toArray(GeneralName[]::new);
+        var own = newKeys();
+        issue(certificate(name), "CN=" + name, own, validAt, Extension.subjectAlternativeName, new GeneralNames(hosts));
+        writePem(key(name), "PRIVATE KEY", own.getPrivate().getEncoded());
+    }
+
+    /** The certificate is valid from a day before {@code validAt} until a day after. */
+    private void issue(
+            Path file,
+            String subject,
+            KeyPair of,
+            Instant validAt,
+            ASN1ObjectIdentifier extension,
+            ASN1Encodable value) {
+        try {
+            var certificate = new JcaX509v3CertificateBuilder(
+                            new X500Name(NAME),
+                            new BigInteger(64, new SecureRandom()),
+                            Date.from(validAt.minus(Duration.ofDays(1))),
+                            Date.from(validAt.plus(Duration.ofDays(1))),
+                            new X500Name(subject),
+                            of.getPublic())
+                    .addExtension(extension, false, value)
+                    .build(new JcaContentSignerBuilder("SHA256withECDSA").build(keys.getPrivate()));
+            writePem(file, "CERTIFICATE", certificate.getEncoded());
+        } catch (IOException | OperatorCreationException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private void writePem(Path file, String type, byte[] der) {
+        try {
+            Files.createDirectories(dir);
+            Files.writeString(
+                    file,
+                    "-----BEGIN " + type + "-----\n"
+                            + Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der) + "\n-----END " + type
+                            + "-----\n");
+        } catch (IOException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    private static KeyPair newKeys() {
+        try {
+            var generator = KeyPairGenerator.getInstance("EC");
+            generator.initialize(256);
+            return generator.generateKeyPair();
+        } catch (GeneralSecurityException e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    public Path authority() {
+        return dir.resolve("ca.crt");
+    }
+
+    public Path certificate(String node) {
+        return dir.resolve(node + ".crt");
+    }
+
+    public Path key(String node) {
+        return dir.resolve(node + ".key");
+    }
+
+    /** The TLS settings for connections from clients. */
+    public Tls ofServer(String node) {
+        return Tls.load(new TlsFiles(certificate(node), key(node), Optional.empty()));
+    }
+
+    /** The TLS settings for connections between nodes, which trust only this authority. */
+    public NodeTls ofNode(String node) {
+        return new NodeTls(Tls.load(new TlsFiles(certificate(node), key(node), Optional.of(authority()))));
+    }
+}

@@ -1,0 +1,96 @@
+package io.aitta.topology.balancer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.aitta.topology.Topology;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Measures how long planning takes, and prints the medians of warm runs. Only the CPU time is limited: the elapsed time
+ * also depends on other work on the machine.
+ */
+@Tag("slow")
+class PlannerTimingTest {
+    private static final int RUNS = 5;
+    private static final int PARTITIONS = 250;
+    private static final List<String> TABLES =
+            IntStream.range(0, 40).mapToObj(i -> "t" + i).toList();
+    private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
+
+    @Test
+    void tenThousandPartitionsOverFiftyNodesArePlannedWithinASecond() {
+        PlanWorld joinedInOneZone = joined(1);
+        PlanWorld joined = joined(5);
+        assertThat(cpuMillis("nothing to do", large(5))).isLessThan(1_000);
+        assertThat(cpuMillis("balance to be looked at", balanceDue(large(5)))).isLessThan(1_000);
+        assertThat(cpuMillis("two nodes joined", joined)).isLessThan(1_000);
+        assertThat(cpuMillis("two nodes joined, all in one zone", joinedInOneZone))
+                .isLessThan(1_000);
+        assertThat(cpuMillis("one node lost", large(5).lost("n07"))).isLessThan(1_000);
+        assertThat(cpuMillis("one node lost and balance due", balanceDue(large(5).lost("n07"))))
+                .isLessThan(1_000);
+        assertThat(joined.planned()).as("nearly all at once").hasSizeBetween(1_100, 1_154);
+        assertThat(cpuMillis("five nodes joined the learners' zone", joinedLearners()))
+                .isLessThan(1_000);
+    }
+
+    private static PlanWorld large(int zones) {
+        var world = new PlanWorld();
+        for (int node = 0; node < 50; node++) {
+            world.node(node < 10 ? "n0" + node : "n" + node, "z" + node % zones, 1);
+        }
+        TABLES.forEach(name -> world.placed(name, 3, PARTITIONS));
+        return world;
+    }
+
+    private static PlanWorld balanceDue(PlanWorld world) {
+        TABLES.forEach(world::balance);
+        return world;
+    }
+
+    private static PlanWorld joined(int zones) {
+        return balanceDue(large(zones).node("n50", "z0", 1).node("n51", "z" + 1 % zones, 1));
+    }
+
+    /** Most replicas are on nodes of other zones, and only learners must still move. */
+    private static PlanWorld joinedLearners() {
+        var world = new PlanWorld();
+        for (int node = 0; node < 50; node++) {
+            world.node("n" + node, node < 30 ? "z0" : "z" + (1 + node % 2), 1);
+        }
+        TABLES.forEach(name -> world.placed(name, 3, PARTITIONS).change(name, table -> table.withLearners("z0", 1)));
+        world.planned().forEach(world::carryOut);
+        for (int node = 50; node < 55; node++) {
+            world.node("n" + node, "z0", 1);
+        }
+        balanceDue(world).planned().forEach(world::carryOut);
+        return world;
+    }
+
+    private static long cpuMillis(String what, PlanWorld world) {
+        Topology topology = world.topology();
+        Planner.Conditions conditions = world.conditions();
+        int moves = 0;
+        long[] times = new long[RUNS];
+        long[] cpu = new long[RUNS];
+        for (int run = -2; run < RUNS; run++) {
+            long begin = System.nanoTime();
+            long cpuBegin = THREADS.getCurrentThreadCpuTime();
+            moves = Planner.plan(topology, conditions).moves().size();
+            times[Math.max(run, 0)] = (System.nanoTime() - begin) / 1_000_000;
+            cpu[Math.max(run, 0)] = (THREADS.getCurrentThreadCpuTime() - cpuBegin) / 1_000_000;
+        }
+        Arrays.sort(times);
+        Arrays.sort(cpu);
+        System.out.printf(
+                "10,000 x 3 over 50 nodes: %-36s %4d ms, %4d ms of CPU, %d moves%n",
+                what, times[RUNS / 2], cpu[RUNS / 2], moves);
+        return cpu[RUNS / 2];
+    }
+}

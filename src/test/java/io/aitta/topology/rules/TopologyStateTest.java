@@ -1,0 +1,494 @@
+package io.aitta.topology.rules;
+
+import static io.aitta.topology.rules.TopologyDriver.byAdmin;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
+import io.aitta.common.SlotRange;
+import io.aitta.proto.v1.ErrorReason;
+import io.aitta.proto.v1.ReadConsistency;
+import io.aitta.proto.v1.TableOptions;
+import io.aitta.raft.Term;
+import io.aitta.topology.AdminCommand;
+import io.aitta.topology.AdminCommand.AlterTable;
+import io.aitta.topology.AdminCommand.CreateTable;
+import io.aitta.topology.AdminCommand.DropTable;
+import io.aitta.topology.AdminCommand.SetLearners;
+import io.aitta.topology.AdminCommand.SetReplicas;
+import io.aitta.topology.ClusterLimits;
+import io.aitta.topology.Epoch;
+import io.aitta.topology.NodeInfo;
+import io.aitta.topology.PartitionInfo;
+import io.aitta.topology.Primary;
+import io.aitta.topology.Rejection;
+import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
+import io.aitta.topology.TopologyCommand;
+import io.aitta.topology.TopologyCommand.PrimaryReport;
+import io.aitta.topology.TopologyCommand.RegisterNode;
+import io.aitta.topology.TopologyCommand.ReportPrimaries;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Stream;
+import net.jqwik.api.ForAll;
+import net.jqwik.api.Property;
+import net.jqwik.api.constraints.IntRange;
+import net.jqwik.api.constraints.Size;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class TopologyStateTest {
+    private static final int DEFAULT_REPLICAS = 3;
+
+    private Topology topology = bootstrapped("n1", "n2", "n3");
+
+    @Test
+    void theFirstEpochHasTheNodesTheMetaTableAndTheFirstTable() {
+        assertThat(topology.epoch()).isEqualTo(new Epoch(1));
+        assertThat(topology.clusterId()).isEqualTo("c1");
+        assertThat(topology.nodes()).extracting(NodeInfo::id).containsExactly(id("n1"), id("n2"), id("n3"));
+        assertThat(topology.table("_meta")).contains(new TableInfo("_meta", Epoch.ZERO, 1, 3));
+        assertThat(topology.partition(PartitionId.META).orElseThrow().voters())
+                .containsExactly(id("n1"), id("n2"), id("n3"));
+        assertThat(topology.table("default")).contains(new TableInfo("default", new Epoch(1), 16, 3));
+        assertThat(topology.partitionsOn(id("n2"))).hasSize(17);
+    }
+
+    @Test
+    void aSingleNodeHoldsTheFirstTableAloneAndMoreReplicasAreWanted() {
+        topology = bootstrapped("n1");
+        assertThat(topology.table("default").orElseThrow().replicas()).isEqualTo(3);
+        assertThat(topology.partitionsOf("default"))
+                .allSatisfy(partition -> assertThat(partition.voters()).containsExactly(id("n1")));
+    }
+
+    @Test
+    void theWantedNumberOfMetaReplicasIsTheGivenOneOrTheNextOddOne() {
+        assertThat(bootstrapped("n1", "n2").table("_meta").orElseThrow().replicas())
+                .isEqualTo(3);
+        List<NodeInfo> nodes = List.of(node("n1", 1));
+        var found = new TopologyCommand.BootstrapCluster(
+                "c1", nodes, List.of(id("n1")), 5, create("default", 1, 1), DEFAULT_REPLICAS);
+        topology = Topologies.after(Topology.EMPTY, found);
+        assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(5);
+        assertThat(topology.partition(PartitionId.META).orElseThrow().voters()).containsExactly(id("n1"));
+    }
+
+    @Test
+    void aTableIsCreatedInTheNextEpochAndAnotherOneOfThatNameIsRejected() {
+        accept(create("users", 8, 2));
+        assertThat(topology.epoch()).isEqualTo(new Epoch(2));
+        assertThat(topology.table("users")).contains(new TableInfo("users", new Epoch(2), 8, 2));
+        assertThat(rejected(create("users", 8, 2)).reason()).isEqualTo(ErrorReason.TABLE_EXISTS);
+        accept(create("Users", 8, 2));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "_meta", "_mine", "-a", ".a", "a b", "a/b", "a@b", "tämä", "a\n"})
+    void aTableNameThatIsNotOfTheRightFormIsRejected(String name) {
+        assertThat(rejected(create(name, 1, 1)).reason()).isEqualTo(ErrorReason.BAD_TABLE_NAME);
+    }
+
+    @Test
+    void aTableNameHasOneToSixtyFourCharacters() {
+        accept(create("x".repeat(64), 1, 1));
+        assertThat(rejected(create("x".repeat(65), 1, 1)).reason()).isEqualTo(ErrorReason.BAD_TABLE_NAME);
+        accept(create("A-1_b.c", 1, 1));
+    }
+
+    @Test
+    void partitionsAreOneTo256AndNoneSaidMeansTheDefault() {
+        assertThat(rejected(create("t", 257, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
+        assertThat(rejected(create("t", 100_000, 1)).message())
+                .contains("100000")
+                .contains("1 to 256");
+        assertThat(rejected(create("t", -1, 1)).message()).contains("4294967295");
+        accept(create("t", 256, 1));
+        assertThat(rejected(create("u", 0, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
+        accept(byAdmin(
+                new CreateTable("u", OptionalInt.empty(), OptionalInt.of(1), TableOptions.getDefaultInstance()),
+                Set.of(id("n1"))));
+        assertThat(topology.table("u").orElseThrow().partitions()).isEqualTo(1);
+    }
+
+    @Test
+    void replicasAreOneToSevenAndAtMostTheNodesThereAre() {
+        assertThat(rejected(create("t", 1, 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(create("t", 1, 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        Rejection tooMany = rejected(create("t", 1, 4));
+        assertThat(tooMany.reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(tooMany.message()).contains("4 node(s)").contains("n1, n2, n3");
+    }
+
+    @Test
+    void aNodeThatIsNotUpOrHasNoWeightGetsNothing() {
+        accept(new RegisterNode(node("n4", 0)));
+        var upOnly = byAdmin(
+                new CreateTable("t", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
+                Set.of(id("n1"), id("n3"), id("n4")));
+        accept(upOnly);
+        assertThat(topology.table("t").orElseThrow().replicas())
+                .as("wanted, though there are only two nodes for it")
+                .isEqualTo(3);
+        assertThat(topology.partitionsOf("t"))
+                .allSatisfy(partition -> assertThat(partition.voters()).containsExactlyInAnyOrder(id("n1"), id("n3")));
+        assertThat(rejected(byAdmin(
+                                new CreateTable(
+                                        "u", OptionalInt.of(4), OptionalInt.empty(), TableOptions.getDefaultInstance()),
+                                Set.of()))
+                        .reason())
+                .isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+    }
+
+    @Test
+    void anAlterationChangesTheOptionsThatAreGivenAndNothingElse() {
+        var options = TableOptions.newBuilder()
+                .setDefaultTimeToLiveMillis(60_000)
+                .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+                .setMaxValueBytes(100)
+                .build();
+        accept(byAdmin(
+                new CreateTable("t", OptionalInt.of(2), OptionalInt.of(1), options),
+                Set.of(id("n1"), id("n2"), id("n3"))));
+        assertThat(topology.table("t").orElseThrow().message().getOptions()).isEqualTo(options);
+        var before = topology.table("t").orElseThrow();
+
+        accept(new AlterTable(
+                "t",
+                TableOptions.newBuilder()
+                        .setDefaultTimeToLiveMillis(0)
+                        .setMaxValueBytes(7)
+                        .build()));
+        assertThat(topology.table("t"))
+                .contains(before.withOptions(TableOptions.newBuilder()
+                        .setDefaultTimeToLiveMillis(0)
+                        .setDefaultReadConsistency(ReadConsistency.READ_CONSISTENCY_SESSION)
+                        .setMaxValueBytes(7)
+                        .build()));
+        var epoch = topology.epoch();
+        assertThat(TopologyState.decide(
+                        topology,
+                        byAdmin(
+                                new AlterTable(
+                                        "t",
+                                        TableOptions.newBuilder()
+                                                .setDefaultTimeToLiveMillis(0)
+                                                .build()),
+                                up())))
+                .as("nothing new is no new epoch")
+                .isEqualTo(new Decision.Unchanged());
+        assertThat(topology.epoch()).isEqualTo(epoch);
+    }
+
+    @Test
+    void unknownTablesAndTheSystemsOwnAreNotAltered() {
+        assertThat(rejected(new AlterTable(
+                                "none",
+                                TableOptions.newBuilder()
+                                        .setDefaultTimeToLiveMillis(1)
+                                        .build()))
+                        .reason())
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new AlterTable(
+                                "_meta",
+                                TableOptions.newBuilder()
+                                        .setDefaultTimeToLiveMillis(1)
+                                        .build()))
+                        .reason())
+                .isEqualTo(ErrorReason.TABLE_PROTECTED);
+    }
+
+    @Test
+    void aNewNodeIsUsedForNewTables() {
+        accept(new RegisterNode(node("n4", 1)));
+        accept(create("t", 16, 3));
+        assertThat(topology.partitionsOn(id("n4"))).hasSize(12);
+        assertThat(topology.partitionsOf("default")).noneMatch(partition -> partition.isHeldBy(id("n4")));
+    }
+
+    @Test
+    void allTablesTogetherHaveALimit() {
+        for (int table = 0; table < 127; table++) {
+            accept(create("t" + table, 256, 1));
+        }
+        assertThat(rejected(create("last", 256, 1)).reason()).isEqualTo(ErrorReason.BAD_PARTITIONS);
+        accept(create("last", 200, 1));
+    }
+
+    @Test
+    void thereIsALimitForTheNumberOfTables() {
+        for (int table = topology.tables().size(); table < ClusterLimits.MAX_TABLES; table++) {
+            accept(create("t" + table, 1, 1));
+        }
+        assertThat(rejected(create("more", 1, 1)).message()).contains("more than 1000 tables");
+        accept(new DropTable("default"));
+        accept(create("more", 1, 1));
+    }
+
+    @Test
+    void aTableIsDroppedButNoneOfTheSystems() {
+        accept(new DropTable("default"));
+        assertThat(topology.table("default")).isEmpty();
+        assertThat(topology.partitionsOn(id("n1"))).hasSize(1);
+        assertThat(rejected(new DropTable("default")).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new DropTable("_meta")).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+    }
+
+    @Test
+    void aTableMadeAgainIsAnotherOne() {
+        PartitionId before = topology.table("default").orElseThrow().partition(0);
+        accept(new DropTable("default"));
+        accept(create("default", 16, 3));
+        assertThat(topology.partition(before)).isEmpty();
+        assertThat(topology.partition(new PartitionId("default", 3, 0))).isPresent();
+    }
+
+    @Test
+    void aNodeThatComesAgainRaisesAnEpochOnlyIfItChanged() {
+        assertThat(changes(new RegisterNode(node("n1", 1)))).isEmpty();
+        accept(new RegisterNode(node("n1", 5)));
+        assertThat(topology.node(id("n1")).orElseThrow().weight()).isEqualTo(5);
+    }
+
+    @Test
+    void aNodeIdWithAnotherDataDirectoryIsRejected() {
+        NodeInfo known = node("n1", 1);
+        var other = NodeInfo.unregistered(known.id(), "other", "n1", 1, 2, 3, known.zone(), 1);
+        Rejection rejection = rejected(new RegisterNode(other));
+        assertThat(rejection.reason()).isEqualTo(ErrorReason.NODE_ID_IN_USE);
+        assertThat(rejection.message())
+                .contains("n1")
+                .contains("another data directory")
+                .contains("--node-id");
+    }
+
+    @Test
+    void onlyReportsWithNewInformationAreAccepted() {
+        PartitionId first = topology.table("default").orElseThrow().partition(0);
+        accept(reports(report(first, 3, "n2"), report(first, 2, "n1"), report(PartitionId.META, 1, "n1")));
+        assertThat(topology.epoch()).isEqualTo(new Epoch(2));
+        assertThat(primary(first)).isEqualTo(new Primary(new Term(3), id("n2")));
+        assertThat(changes(reports(report(first, 3, "n2"))))
+                .as("the same again")
+                .isEmpty();
+        assertThat(changes(reports(report(first, 2, "n3")))).as("an older term").isEmpty();
+        assertThat(changes(reports(report(new PartitionId("default", 99, 0), 9, "n1"))))
+                .as("a table of that name that was dropped")
+                .isEmpty();
+        assertThat(changes(reports(report(first, 9, "n9"))))
+                .as("a node that holds no replica")
+                .isEmpty();
+    }
+
+    @Test
+    void theNewestTermIsRememberedWhateverBecomesOfItsPrimary() {
+        PartitionId first = topology.table("default").orElseThrow().partition(0);
+        accept(reports(report(first, 7, "n2")));
+        PartitionInfo known = topology.partition(first).orElseThrow();
+        for (PartitionInfo left : List.of(known.without(id("n2")), known.recovering(Set.of(id("n1"))))) {
+            assertThat(left.primary()).isEmpty();
+            assertThat(left.term()).isEqualTo(new Term(7));
+            assertThat(left.with(ReplicaInfo.learner(id("n9")))
+                            .withRecovering(true)
+                            .term())
+                    .isEqualTo(new Term(7));
+        }
+        accept(byAdmin(new AdminCommand.RecoverPartition("default", 0, List.of(id("n1"))), Set.of(id("n1"))));
+        assertThat(topology.partition(first).orElseThrow().term()).isEqualTo(new Term(7));
+        assertThat(changes(reports(report(first, 6, "n1")))).as("an older term").isEmpty();
+        accept(reports(report(first, 8, "n1")));
+        assertThat(primary(first)).isEqualTo(new Primary(new Term(8), id("n1")));
+    }
+
+    @Property(tries = 200)
+    void anOlderTermNeverOverridesANewerOne(
+            @ForAll @Size(min = 1, max = 30) List<@IntRange(min = 1, max = 9) Integer> terms) {
+        topology = bootstrapped("n1", "n2", "n3");
+        PartitionId partition = topology.table("default").orElseThrow().partition(3);
+        long newest = 0;
+        for (int term : terms) {
+            var command = reports(report(partition, term, "n" + (term % 3 + 1)));
+            assertThat(changes(command).isEmpty()).isEqualTo(term <= newest);
+            if (term > newest) {
+                accept(command);
+            }
+            newest = Math.max(newest, term);
+            assertThat(primary(partition).term().value()).isEqualTo(newest);
+        }
+    }
+
+    @Test
+    void everyCommandHasARule() {
+        assertThat(TopologyCommand.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
+        assertThat(AdminCommand.class.getPermittedSubclasses()).allMatch(TopologyState::knows);
+    }
+
+    @Test
+    void theWantedNumberOfReplicasIsChanged() {
+        accept(new RegisterNode(node("n4", 1)));
+        accept(new SetReplicas("default", 4));
+        assertThat(topology.table("default").orElseThrow().replicas()).isEqualTo(4);
+        assertThat(changes(byAdmin(new SetReplicas("default", 4), Set.of()))).isEmpty();
+        assertThat(rejected(new SetReplicas("default", 5)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        assertThat(rejected(new SetReplicas("default", 0)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetReplicas("default", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetReplicas("none", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new SetReplicas("_other", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+        accept(byAdmin(new SetReplicas("default", 1), Set.of()));
+        assertThat(topology.table("default").orElseThrow().replicas())
+                .as("to have fewer, no nodes are needed")
+                .isEqualTo(1);
+    }
+
+    @Test
+    void metaTakesOddNumbersOfReplicas() {
+        assertThat(rejected(new SetReplicas("_meta", 2)).message()).contains("1, 3, 5 or 7");
+        accept(new SetReplicas("_meta", 1));
+        assertThat(topology.table("_meta").orElseThrow().replicas()).isEqualTo(1);
+    }
+
+    @Test
+    void learnersAreWantedInAZoneThatHasNodesForThem() {
+        accept(new AdminCommand.SetNodeZone(id("n3"), "west"));
+        accept(new SetLearners("default", "west", 1));
+        assertThat(topology.table("default").orElseThrow().learners()).containsExactly(Map.entry("west", 1));
+        assertThat(changes(new SetLearners("default", "west", 1))).isEmpty();
+        assertThat(rejected(new SetLearners("default", "west", 2)).reason()).isEqualTo(ErrorReason.NOT_ENOUGH_NODES);
+        Rejection nowhere = rejected(new SetLearners("default", "north", 1));
+        assertThat(nowhere.reason()).isEqualTo(ErrorReason.BAD_ZONE);
+        assertThat(nowhere.message()).contains("west, z");
+        assertThat(rejected(new SetLearners("default", "a b", 1)).reason()).isEqualTo(ErrorReason.BAD_ZONE);
+        assertThat(rejected(new SetLearners("default", "west", 8)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetLearners("default", "west", -1)).reason()).isEqualTo(ErrorReason.BAD_REPLICAS);
+        assertThat(rejected(new SetLearners("none", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new SetLearners("_meta", "west", 1)).reason()).isEqualTo(ErrorReason.TABLE_PROTECTED);
+        accept(new SetLearners("default", "west", 0));
+        assertThat(topology.table("default").orElseThrow().learners()).isEmpty();
+    }
+
+    @Test
+    void replicasOfAllTablesTogetherHaveALimitHoweverTheyAreAskedFor() {
+        for (int node = 4; node <= 7; node++) {
+            accept(new RegisterNode(node("n" + node, 1)));
+        }
+        for (int table = 0; table < 127; table++) {
+            accept(create("t" + table, 256, 4));
+        }
+        accept(new SetReplicas("t0", 7));
+        assertThat(rejected(new SetReplicas("t1", 5)).message()).contains("131072");
+        assertThat(rejected(new SetLearners("t1", "z", 1)).message()).contains("131072");
+    }
+
+    @Test
+    void aBalanceIsDueWhenItIsAskedForAndPausedWhenThatIs() {
+        accept(create("t", 1, 1));
+        accept(new AdminCommand.Rebalance(Optional.of("t"), OptionalLong.empty()));
+        assertThat(topology.table("default").orElseThrow().balanceDue()).isFalse();
+        accept(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty()));
+        assertThat(topology.tables())
+                .allSatisfy(table -> assertThat(table.balanceDue()).isEqualTo(!table.isMeta()));
+        assertThat(changes(new AdminCommand.Rebalance(Optional.empty(), OptionalLong.empty())))
+                .isEmpty();
+        assertThat(rejected(new AdminCommand.Rebalance(Optional.of("none"), OptionalLong.empty()))
+                        .reason())
+                .isEqualTo(ErrorReason.TABLE_NOT_FOUND);
+        assertThat(rejected(new AdminCommand.Rebalance(Optional.of("_meta"), OptionalLong.empty()))
+                        .reason())
+                .isEqualTo(ErrorReason.TABLE_PROTECTED);
+        accept(new AdminCommand.PauseBalancing(true));
+        assertThat(topology.moves().balancingPaused()).isTrue();
+        assertThat(changes(new AdminCommand.PauseBalancing(true))).isEmpty();
+    }
+
+    @Test
+    void anInvariantThatDoesNotHoldIsNamed() {
+        assertThatThrownBy(() -> PartitionInfo.bootstrapped(PartitionId.META, List.of(id("n1"), id("n1"))))
+                .hasMessageContaining("two replicas on node n1");
+        assertThatThrownBy(() -> new Topology(
+                        new Epoch(1),
+                        "c",
+                        List.of(),
+                        Map.of(
+                                new TableInfo("_meta", Epoch.ZERO, 1, 1),
+                                List.of(PartitionInfo.bootstrapped(PartitionId.META, List.of(id("n1")))))))
+                .hasMessageContaining("unknown node n1");
+        assertThatThrownBy(() -> topology.toBuilder()
+                        .update(PartitionId.META, meta -> meta.withSlots(new SlotRange(0, 9)))
+                        .build())
+                .hasMessageContaining("a gap or an overlap");
+    }
+
+    static Topology bootstrapped(String... names) {
+        List<NodeInfo> nodes = Stream.of(names).map(name -> node(name, 1)).toList();
+        var ids = nodes.stream().map(NodeInfo::id).toList();
+        var first =
+                new CreateTable("default", OptionalInt.of(16), OptionalInt.empty(), TableOptions.getDefaultInstance());
+        var found = new TopologyCommand.BootstrapCluster("c1", nodes, ids, ids.size() | 1, first, DEFAULT_REPLICAS);
+        return Topologies.after(Topology.EMPTY, found);
+    }
+
+    private CreateTable create(String name, int partitions, int replicas) {
+        return new CreateTable(
+                name, OptionalInt.of(partitions), OptionalInt.of(replicas), TableOptions.getDefaultInstance());
+    }
+
+    private Set<NodeId> up() {
+        var up = new HashSet<NodeId>();
+        topology.nodes().forEach(node -> up.add(node.id()));
+        return up;
+    }
+
+    private void accept(AdminCommand adminCommand) {
+        accept(byAdmin(adminCommand, up()));
+    }
+
+    private List<String> changes(AdminCommand adminCommand) {
+        return changes(byAdmin(adminCommand, up()));
+    }
+
+    private Rejection rejected(AdminCommand adminCommand) {
+        return rejected(byAdmin(adminCommand, up()));
+    }
+
+    private void accept(TopologyCommand command) {
+        topology = Topologies.after(topology, command);
+    }
+
+    private List<String> changes(TopologyCommand command) {
+        return Topologies.changes(topology, command);
+    }
+
+    private Rejection rejected(TopologyCommand command) {
+        return ((Decision.Rejected) TopologyState.decide(topology, command)).rejection();
+    }
+
+    private Primary primary(PartitionId partition) {
+        return topology.partition(partition).orElseThrow().primary().orElseThrow();
+    }
+
+    private static ReportPrimaries reports(PrimaryReport... reports) {
+        return new ReportPrimaries(new ArrayList<>(List.of(reports)));
+    }
+
+    private static PrimaryReport report(PartitionId partition, long term, String node) {
+        return new PrimaryReport(partition, new Primary(new Term(term), id(node)));
+    }
+
+    static NodeInfo node(String name, int weight) {
+        return NodeInfo.unregistered(id(name), "i-" + name, name, 7400, 7401, 7402, "z", weight);
+    }
+
+    private static NodeId id(String value) {
+        return new NodeId(value);
+    }
+}

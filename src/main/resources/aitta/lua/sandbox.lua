@@ -217,7 +217,7 @@ end
 cjson.null = cjson.decode('null')
 redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3
 redis.REPL_NONE, redis.REPL_AOF, redis.REPL_SLAVE, redis.REPL_REPLICA, redis.REPL_ALL = 0, 1, 2, 2, 3
-redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = '7.2.0', 0x070200
+redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = '7.4.0', 0x070400
 
 for _, name in ipairs({'_VERSION', 'assert', 'error', 'gcinfo', 'getmetatable', 'ipairs', 'next', 'pairs', 'rawequal',
                        'rawget', 'select', 'tonumber', 'tostring', 'type'}) do

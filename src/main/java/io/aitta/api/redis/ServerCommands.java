@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 /** Commands about the server as a whole. */
 final class ServerCommands {
     /** The Redis version that Aitta reports. Clients use it to decide which commands to send. */
-    static final String REDIS_VERSION = "7.2.4";
+    static final String REDIS_VERSION = "7.4.0";
 
     private static final String SLOW_THRESHOLD = "slowlog-log-slower-than";
     private static final String SLOW_CAPACITY = "slowlog-max-len";

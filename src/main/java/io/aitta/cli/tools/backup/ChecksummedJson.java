@@ -17,7 +17,7 @@ import java.util.zip.CRC32C;
  * Writing is atomic: there is never a half-written file.
  */
 final class ChecksummedJson {
-    private static final int FORMAT = 1;
+    private static final int FORMAT = 2;
     private static final ObjectMapper MAPPER =
             new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 

@@ -81,5 +81,8 @@
  *     System.err.println("it may have been written: " + unknown.getMessage());
  * }
  * }</pre>
+ *
+ * <p>Inside, {@code Router} chooses the node for a request, {@code RetryingInvoker} decides whether it may be retried,
+ * and {@code Lease} when a lock is lost.
  */
 package io.aitta.client;

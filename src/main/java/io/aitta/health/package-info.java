@@ -2,5 +2,27 @@
  * A node's one view of the health of all nodes. Start with {@link io.aitta.health.ClusterHealth}, which routing,
  * elections, the orchestrator, {@code check} and {@code /ready} read. {@link io.aitta.health.HealthMonitor}
  * computes it from heartbeats, Pekko Cluster's membership and the local disks.
+ *
+ * <ul>
+ *   <li>A node is <b>connected</b> if heartbeats pass both ways on the replication connections
+ *       ({@code PeerConnections}), and its disk does not hang. It then votes.
+ *   <li>It is <b>reachable</b> if it is also a member that Pekko Cluster's failure detector reaches. It then gets
+ *       requests.
+ *   <li>It is <b>healthy</b> if it also has no {@code Fault}. It then gets primaries, and is ready.
+ * </ul>
+ *
+ * <p>Heartbeats are larger than an Ethernet frame, so a network that loses large packets loses them too. Each node
+ * diagnoses its own faults and announces them: a hung disk ({@code StallDetector}), a slow one ({@code FsyncProbe}),
+ * corrupt data, or broken links to nodes that are running. An unhealthy node transfers its primaries by itself
+ * ({@code FaultHandler}).
+ *
+ * <p><b>Unreachable is not down.</b> Votes do not depend on Pekko Cluster, so a node that was cut off votes as soon as
+ * it is back. Pekko needs an unreachable member removed before others can join or leave, and before a singleton can
+ * move. So the majority removes one when such a change waits, when its process has exited, or after two minutes
+ * ({@code DowningRule}). A removed node that is still running keeps voting, and restarts to rejoin once its partitions
+ * can spare it. A minority removes no members. It rejects writes and strong reads, and serves eventual reads.
+ *
+ * <p>Two dependencies on Pekko Cluster remain. A node that starts must join before Cluster Sharding starts its
+ * replicas. And the singleton runs on the oldest member, so an unhealthy node releases it by leaving and restarting.
  */
 package io.aitta.health;

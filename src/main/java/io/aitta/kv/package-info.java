@@ -2,5 +2,34 @@
  * The data model, as pure functions. Start with {@link io.aitta.kv.Evaluator}, which runs operations on the primary and
  * produces log entries. Each operation is a function over a {@code KeySpace}. {@link io.aitta.kv.RowLayout} turns an
  * entry into the rows that every replica writes, and {@link io.aitta.kv.SessionTable} deduplicates retries.
+ *
+ * <p>Keys expire by the time in the log entries, which is the primary's clock, kept within 5 s of the clocks of most
+ * nodes. An expired key reads as missing at once; {@code ExpirySweeper} removes it later by an ordinary write. Writers
+ * cannot outrun that: for each expiry time that they write, {@code Evaluator} removes two expired keys before it takes
+ * further operations. Fields of hashes expire the same way: a key has one entry in the index, at the earliest of its
+ * times ({@code Expiry}).
+ *
+ * <p>Each collection type ({@code HashValue}, {@code ListValue}, {@code SetValue}, {@code SortedSetValue},
+ * {@code StreamValue}) is an encoding over {@code Elements}, which turns a command's writes into one generic change. So
+ * replication, snapshots and splits know no types. Queues leave tombstones, which iterators would step over: the header
+ * says where the live rows are ({@code Extents}), and a key that is created again gets a new prefix for its rows.
+ *
+ * <p>A string above 16 KiB is stored the same way, as a header and {@code Chunks} of 8 KiB, so a command logs only the
+ * chunks that it touches ({@code StringValue}). Setting all of it logs the value, which watchers get and
+ * {@code RowLayout} divides. Reads and scans put it together at the replica, from one snapshot. Only backups see the
+ * chunks.
+ *
+ * <p><b>Copying collections.</b> Export, import, restore, {@code DUMP} and {@code RESTORE} ({@code kv.rdb}) all move a
+ * collection as {@code Element}s, which {@code ElementCodec} reads from stored rows and loads through the class of the
+ * type. So no client ever writes a stored row.
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>How much one operation may read and write, and for how long: {@code MeteredRows}; several large ones together,
+ *       {@code WorkMemory}.
+ *   <li>Which rows a log entry writes: {@code RowLayout}.
+ *   <li>Which blocked client gets an element: {@code Waiters}.
+ * </ul>
  */
 package io.aitta.kv;

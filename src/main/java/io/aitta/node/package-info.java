@@ -1,5 +1,19 @@
 /**
  * Assembles a node from all other packages, and handles its lifecycle: startup, probes, faults, recovery, shutdown.
  * Start at {@link io.aitta.node.AittaNode}, the public entry point; {@code Node.start()} lists the startup steps.
+ *
+ * <p>Store and journal report all other checksum errors to {@code Corruption}, and there is one recovery. When all
+ * other voters confirm that they are intact and in their primary's term, {@code CorruptionRecovery} silences the node's
+ * replicas, has this confirmed again, saves the terms ({@code Rebuild}) and restarts the node. {@code NodeStorage} sets
+ * the files aside. The replicas then begin without data or votes, as new ones do, and never bootstrap their groups
+ * again.
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>What an unhealthy node does: {@code FaultHandler}.
+ *   <li>Whether a node is ready: {@code NodeProbes}.
+ *   <li>Whether a node with corrupt data may discard it: {@code RebuildCheck}, {@code CorruptionRecovery}.
+ * </ul>
  */
 package io.aitta.node;

@@ -2,5 +2,21 @@
  * The actors of the control plane: the cluster singleton that writes the topology to {@code _meta}, and those on every
  * node that join the cluster, register the node and receive the topology. Start at
  * {@link io.aitta.orchestrator.Orchestrator}.
+ *
+ * <p>A rule ({@code TopologyState}) turns a command into the next topology, and a sentence for each change.
+ * {@code Orchestrator} writes both to the replicated table {@code _meta}, with a compare-and-set on the previous epoch,
+ * so a stale singleton changes nothing. {@code _meta} keeps the last 1,000 epochs, each as a whole ({@code MetaStore}).
+ * The same bytes go to every node through Distributed Data, and each node keeps the newest on disk
+ * ({@code TopologyView}). Therefore nodes serve data after a restart before there is an orchestrator. New primaries are
+ * collected into one epoch, for longer in a large cluster. Requests do not wait for that epoch, because replicas
+ * forward them.
+ *
+ * <p>A node with a known id but another data directory is rejected, because it has forgotten its votes.
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>Whether a node may start at a new address: {@code RememberedAddresses}.
+ * </ul>
  */
 package io.aitta.orchestrator;

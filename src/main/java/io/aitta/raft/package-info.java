@@ -2,5 +2,32 @@
  * The replication protocol: Raft with pre-vote, leases and learners, as a deterministic state machine without I/O,
  * threads or clocks. Start with {@link io.aitta.raft.RaftNode}, which turns each {@link io.aitta.raft.Input} into a
  * {@link io.aitta.raft.Ready}. {@link io.aitta.raft.SafetyRules} has the predicates on which safety rests.
+ *
+ * <p>It differs from the textbook:
+ *
+ * <ul>
+ *   <li><b>No heartbeats between replicas.</b> An idle group is silent. Nodes exchange heartbeats instead, and tell
+ *       their replicas which peers are connected.
+ *   <li><b>Leases.</b> Each acknowledgement promises the primary not to help another candidate for a while
+ *       ({@code SafetyRules.promiseBinds}). After a restart, a voter assumes that it has promised. If the machine was
+ *       suspended, the lease is invalid.
+ *   <li><b>Primary transfer.</b> The primary stops accepting writes, lets the target catch up, and releases its lease.
+ *       Queued writes are forwarded to the new primary.
+ *   <li><b>New replicas</b> begin as learners, with a snapshot transfer. Until it completes they do not vote, because
+ *       the node may have lost data that it once acknowledged. Voters change one at a time.
+ *   <li><b>Disks that were restored</b> from a snapshot lack entries that the replica has acknowledged. The primary's
+ *       messages tell the replica how much it should have. It loses its vote until it has caught up. This cannot be
+ *       detected if all replicas that remember are gone or restored too.
+ *   <li><b>Forced recovery</b> after the loss of a majority starts a new recovery epoch of terms. Messages of earlier
+ *       ones are ignored, so nodes that come back cannot undo it.
+ *   <li><b>Catching up</b> uses the log in memory, then the binlog, then a snapshot of the store
+ *       ({@code SnapshotServer}).
+ * </ul>
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>Whether a replica gets entries or a snapshot, and how fast: {@code PrimaryRole}, {@code SnapshotLimits}.
+ * </ul>
  */
 package io.aitta.raft;

@@ -5,20 +5,53 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPac
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import io.aitta.node.Main;
-import org.junit.jupiter.api.Tag;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks which packages may use which others. ARCHITECTURE.md has a diagram. */
-@Tag("slow")
 class LayersTest {
     private static final JavaClasses AITTA = new ClassFileImporter()
             // Generated code: three quarters of the time, and no rule is about it.
             .withImportOption(location -> !location.contains("/io/aitta/proto/"))
             .importUrl(Main.class.getProtectionDomain().getCodeSource().getLocation());
+
+    /** Each top-level package, and those that it may use besides {@code common}. */
+    private static final Map<String, String> MAY_USE = Map.ofEntries(
+            Map.entry("common", ""),
+            Map.entry("lua", ""),
+            Map.entry("raft", ""),
+            Map.entry("kv", "lua"),
+            Map.entry("topology", "raft"),
+            Map.entry("config", "topology"),
+            Map.entry("metrics", "config"),
+            Map.entry("security", "config"),
+            Map.entry("health", "topology"),
+            Map.entry("storage", "raft kv config metrics"),
+            Map.entry("partition", "raft kv topology config metrics security health storage"),
+            Map.entry("orchestrator", "raft kv topology config health partition"),
+            Map.entry("api", "raft kv topology config metrics security health storage partition orchestrator"),
+            Map.entry("node", "lua raft kv topology config metrics security health storage partition orchestrator api"),
+            Map.entry("client", ""),
+            Map.entry("cli", "raft kv config security storage node client"),
+            Map.entry("testkit", "config node client"));
+
+    private static final Pattern DECLARATION =
+            Pattern.compile("\\b(?:class|interface|record|enum|message|service|rpc) ([A-Z]\\w*)");
+    private static final Pattern MENTION = Pattern.compile("(?:`|\\{@(?:code|link) )(?:[a-z]+\\.)*([A-Z][a-z]\\w*)");
 
     /** What all ports share, and the gRPC port. */
     private static final String[] API = {
@@ -256,88 +289,83 @@ class LayersTest {
                 .check(AITTA);
     }
 
+    /** Fails for a new top-level package too, until it has its place in {@link #MAY_USE}. */
     @Test
-    void dependenciesPointDown() {
-        layeredArchitecture()
+    void everyTopLevelPackageUsesOnlyThoseBelowIt() {
+        var layers = layeredArchitecture()
                 .consideringOnlyDependenciesInLayers()
-                .layer("node")
-                .definedBy("io.aitta.node")
-                .layer("cli")
-                .definedBy(
-                        "io.aitta.cli",
-                        "io.aitta.cli.cluster",
-                        "io.aitta.cli.command",
-                        "io.aitta.cli.keys",
-                        "io.aitta.cli.node",
-                        "io.aitta.cli.text")
-                .layer("testkit")
-                .definedBy("io.aitta.testkit..")
-                .layer("tools")
-                .definedBy("io.aitta.cli.tools.bench..", "io.aitta.cli.tools.transfer..", "io.aitta.cli.tools.backup..")
-                .layer("client")
-                .definedBy("io.aitta.client..")
-                .layer("api")
-                .definedBy(API)
-                .layer("admin")
-                .definedBy("io.aitta.api.admin..")
-                .layer("http")
-                .definedBy("io.aitta.api.http..")
-                .layer("orchestrator")
-                .definedBy("io.aitta.orchestrator..")
-                .layer("partition")
-                .definedBy("io.aitta.partition..")
-                .layer("health")
-                .definedBy("io.aitta.health..")
-                .layer("inspect")
-                .definedBy("io.aitta.cli.tools.inspect..")
-                .layer("store")
-                .definedBy("io.aitta.storage.rocksdb..")
-                .layer("journal")
-                .definedBy("io.aitta.storage.journal..")
-                .layer("security")
-                .definedBy("io.aitta.security..")
-                .layer("metrics")
-                .definedBy("io.aitta.metrics..")
-                .layer("round")
-                .definedBy("io.aitta.common.round..")
-                .layer("config")
-                .definedBy("io.aitta.config..")
-                .layer("pure")
-                .definedBy(PURE)
-                .whereLayer("cli")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("testkit")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("node")
-                .mayOnlyBeAccessedByLayers("cli", "testkit")
-                .whereLayer("tools")
-                .mayOnlyBeAccessedByLayers("cli")
-                .whereLayer("client")
-                .mayOnlyBeAccessedByLayers("cli", "tools", "testkit")
-                .whereLayer("admin")
-                .mayOnlyBeAccessedByLayers("node")
-                .whereLayer("http")
-                .mayOnlyBeAccessedByLayers("node")
-                .whereLayer("api")
-                .mayOnlyBeAccessedByLayers("node", "admin", "http")
-                .whereLayer("orchestrator")
-                .mayOnlyBeAccessedByLayers("node", "admin")
-                .whereLayer("partition")
-                .mayOnlyBeAccessedByLayers("node", "admin", "api", "orchestrator")
-                .whereLayer("health")
-                .mayOnlyAccessLayers("pure")
-                .whereLayer("inspect")
-                .mayOnlyBeAccessedByLayers("cli")
-                .whereLayer("store")
-                .mayOnlyBeAccessedByLayers("node", "admin", "partition", "api", "inspect", "journal")
-                .whereLayer("security")
-                .mayOnlyBeAccessedByLayers("node", "cli", "api", "http", "partition")
-                .whereLayer("journal")
-                .mayOnlyBeAccessedByLayers("node", "partition", "inspect")
-                .whereLayer("metrics")
-                .mayOnlyBeAccessedByLayers("node", "admin", "api", "http", "partition", "journal")
-                .whereLayer("round")
-                .mayNotAccessAnyLayer()
+                .ensureAllClassesAreContainedInArchitectureIgnoring(not(resideInAPackage("io.aitta..")));
+        for (String name : MAY_USE.keySet()) {
+            layers = layers.layer(name).definedBy("io.aitta." + name + "..");
+        }
+        for (var layer : MAY_USE.entrySet()) {
+            layers = layers.whereLayer(layer.getKey()).mayOnlyAccessLayers(("common " + layer.getValue()).split(" "));
+        }
+        layers.check(AITTA);
+    }
+
+    @Test
+    void theTopLevelPackagesFormNoCycle() {
+        slices().matching("io.aitta.(*)..").should().beFreeOfCycles().check(AITTA);
+    }
+
+    @Test
+    void thePartsOfALayerAreUsedOnlyWhereTheyBelong() {
+        onlyUsedBy("api.redis..", "node");
+        onlyUsedBy("api.http..", "node");
+        onlyUsedBy("api.admin..", "node");
+        onlyUsedBy("orchestrator..", "node", "api.admin..");
+        onlyUsedBy("storage.journal..", "node", "partition..", "cli.tools.inspect..");
+        onlyUsedBy("storage.rocksdb..", "node", "partition..", "cli.tools.inspect..", "api..", "storage..");
+        onlyUsedBy("metrics..", "node", "partition..", "api..", "storage.journal..");
+        doesNotUse("cli.tools..", "node", "cli", "cli.(cluster|command|keys|node|text)");
+        doesNotUse("api.http..", "partition..", "storage..");
+    }
+
+    /** A map that names classes which are gone misleads those who need it most. */
+    @Test
+    void theClassesThatTheMapNamesExist() throws IOException {
+        List<Path> sources;
+        try (var files = Files.walk(Path.of("src"))) {
+            sources = files.filter(file -> file.toString().matches(".*\\.(java|proto)")).toList();
+        }
+        var known = new HashSet<String>();
+        var maps = new ArrayList<>(List.of(Path.of("ARCHITECTURE.md")));
+        for (Path source : sources) {
+            if (source.endsWith("package-info.java")) {
+                maps.add(source);
+            } else {
+                DECLARATION.matcher(Files.readString(source)).results().forEach(name -> known.add(name.group(1)));
+            }
+        }
+        for (Path map : maps) {
+            var named = MENTION.matcher(Files.readString(map)).results().map(name -> name.group(1));
+            assertThat(named.filter(name -> !known.contains(name))).as("unknown classes in %s", map).isEmpty();
+        }
+    }
+
+    private static void onlyUsedBy(String part, String... users) {
+        noClasses()
+                .that(not(resideInAPackage("io.aitta." + part)))
+                .and()
+                .resideOutsideOfPackages(inAitta(users))
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("io.aitta." + part)
                 .check(AITTA);
+    }
+
+    private static void doesNotUse(String part, String... others) {
+        noClasses()
+                .that()
+                .resideInAPackage("io.aitta." + part)
+                .should()
+                .dependOnClassesThat()
+                .resideInAnyPackage(inAitta(others))
+                .check(AITTA);
+    }
+
+    private static String[] inAitta(String... packages) {
+        return Stream.of(packages).map("io.aitta."::concat).toArray(String[]::new);
     }
 }

@@ -2,5 +2,13 @@
  * Scans, and requests that count or remove all keys of a range or with a hash tag.
  *
  * <p>Start reading at {@link io.aitta.api.scan.ScanService}, then {@link io.aitta.api.scan.RangeService}.
+ *
+ * <p>Scans go through a table bucket by bucket, and through each bucket by key, so a position keeps its meaning when a
+ * partition splits ({@code TableScan}). Each query names its slots, and a replica that lacks any of them rejects it;
+ * {@code SlotReader} then asks their new owners. The replica that serves a partition's first page keeps its RocksDB
+ * snapshot while the scan is open ({@code OpenScans}), and the cursor names it. An ordered scan merges the buckets of a
+ * partition ({@code BucketScan}), and then the partitions ({@code OrderedPage}). Keys with the same hash tag share a
+ * bucket but are not adjacent; to count or remove them, {@code TaggedKeys} reads that bucket. A Redis cursor is too
+ * small for a key, so it names the node that remembers it ({@code Cursors}).
  */
 package io.aitta.api.scan;

@@ -16,7 +16,7 @@ import java.util.Optional;
 
 /**
  * Compares a node's store with the topology, and decides when a primary splits and when a child may start. It keeps no
- * state, so any later primary or process decides the same. ARCHITECTURE.md describes the protocol.
+ * state, so any later primary or process decides the same. The package documentation describes the protocol.
  */
 record LocalSplits(ReplicaContext node) {
     /** Whether a split has created this replica, and it has applied nothing since. It may have no binlog yet. */

@@ -3,5 +3,56 @@
  * Start at {@link io.aitta.partition.replica.Replica}, which batches and forwards requests, then read
  * {@code ReplicaLog}, which persists and applies them. {@link io.aitta.partition.replica.ReplicaHost} starts and
  * removes replicas.
+ *
+ * <p>Two actors make a replica. {@code ReplicaLog} is event-sourced, and handles nothing while it persists.
+ * {@code Replica} keeps batching, rejecting and forwarding requests meanwhile, and tells the other replicas when the
+ * journal fails.
+ *
+ * <p>The entry of a large operation is one row of the journal, whatever its size, and nothing else is
+ * sent to a secondary until that has acknowledged it. A large outcome stays in its session's row, and is read from
+ * there if the batch comes again.
+ *
+ * <h2>Splits</h2>
+ *
+ * <p>A split begins with one epoch, which shrinks the parent and adds the child, once {@code MembershipAudit} has found
+ * the group to match the topology. A series of splits is a partition count stored with the table.
+ *
+ * <p>It then becomes an entry in the parent's log, and moves no rows. The child is a new Raft group on the same nodes,
+ * whose log continues from that entry. It inherits the parent's highest slots, revision, time and sessions.
+ *
+ * <pre>{@code
+ * topology has the child -> primary appends the split -> each replica applies it -> store is flushed -> child elects
+ * }</pre>
+ *
+ * <p>No step is recorded: any primary that owns more slots than the topology gives it appends the entry
+ * ({@code LocalSplits}). Requests for the child wait in {@code AbsentReplica}. The replica beside the parent's primary
+ * stands for election at once, because nobody has promised a lease yet. The split is over when the child has reported a
+ * primary; until then neither half moves.
+ *
+ * <ul>
+ *   <li><b>The store decides who owns a key</b>, not the topology. An operation or read that touches a foreign row is
+ *       aborted with {@code WRONG_PARTITION} ({@code MeteredRows}), and the client's node redirects it.
+ *   <li><b>The entry is a barrier.</b> Until it is applied, the primary evaluates nothing and does not use its lease
+ *       ({@code Proposer}).
+ *   <li><b>A child writes no binlog before the store is flushed</b>, so a crash cannot leave it with votes but without
+ *       rows.
+ *   <li><b>A child without data waits</b> while an ancestor on its node may still own its slots. A split never
+ *       overwrites a child.
+ *   <li><b>A snapshot may skip splits.</b> If the receiver has such an entry in its log, it applies it first, so every
+ *       replica of the entry's majority keeps the child's rows. Otherwise the child starts as an initial voter with an
+ *       empty log: it votes, never stands for election, and gets its own snapshot. On a rebuilt or restored disk it
+ *       does not vote either.
+ *   <li><b>Forced recovery</b> from before a split repeats it. That child is discarded if a node with the original one
+ *       is alive, and otherwise starts when it is recovered too.
+ * </ul>
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>When a primary splits, and when the child starts: {@code LocalSplits}.
+ *   <li>Whether a watch can be resumed: {@code ChangeLog}, {@code WatchStage}.
+ *   <li>Whether a replica may serve a read: {@code LocalReplica}, {@code StalenessTracker}.
+ *   <li>How long a scan keeps its snapshot: {@code OpenScans}.
+ * </ul>
  */
 package io.aitta.partition.replica;

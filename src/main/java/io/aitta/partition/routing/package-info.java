@@ -1,5 +1,42 @@
 /**
  * Sends writes and all kinds of reads to a replica that may serve them, on this node or another one. Start at
  * {@link io.aitta.partition.routing.PartitionRouter}.
+ *
+ * <p><b>Order holds by construction</b>, because nothing follows a batch before its outcome is known. A batch has the
+ * next number of its lane's session ({@code SessionTable}). If its response is lost, the lane sends it again, to
+ * whichever replica is primary by then, and gets the first outcomes. A later number makes the primary reject it. After
+ * a split, a lane hands slots to its children between two batches, with the writes that wait for them
+ * ({@code TableLanes}). A write's outcome is unknown only if its deadline passes first; a gRPC client then retries it
+ * under its own session. With {@code Acknowledgement.FAST} the response is sent when the primary's disk has the entry,
+ * so the write may be lost with the primary. It has no session, and is not sent again.
+ *
+ * <p><b>Redirects.</b> After a split, a partition rejects the keys that have left with {@code WRONG_PARTITION}, and the
+ * node tries again: a write in its lane, a read with newer routes ({@code Routing.refresh}). A Redis connection adopts
+ * new routes only when it has no steps queued, so that it reads its own writes.
+ *
+ * <p><b>Blocked clients wait at the primary</b> ({@code Waiters}). The write that makes an element available serves the
+ * oldest of them in the same entry, and puts the result into its lane's mailbox, a session that the lane empties with
+ * one long poll ({@code LaneWaiters}). Waiters are soft state: after a failover or split the poll shows a new epoch,
+ * and the lane registers them again. The primary looks in the mailbox first, so nobody is served twice. A timeout is a
+ * request in the lane, so it cannot cross a pop.
+ *
+ * <h2>Reads</h2>
+ *
+ * <p>Every response carries the replica's applied index. An index means the same on every replica, so a session
+ * remembers it: any replica that has applied the log up to this index may serve its reads. An eventual read takes what
+ * the nearest replica has. If it limits staleness, the replica must have applied an index that the primary reported in
+ * response to a request sent within that limit.
+ *
+ * <p>A page of a scan, a count and the changes after an index are reads too, each with its own {@code Query}.
+ * {@code PartitionRouter} serves them from the local replica if it may, and otherwise sends them to another as it sends
+ * a read of keys. {@code BulkReads} runs them off the replica's thread. A scan or watch spans partitions on different
+ * nodes, so the client's node keeps the call, with its permissions and memory budget, and proxies each partition's
+ * reads.
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>How many writes form a log entry: {@code Lane}, {@code Replica}, {@code WriteQueue}, {@code Evaluator}.
+ * </ul>
  */
 package io.aitta.partition.routing;

@@ -2,5 +2,20 @@
  * The store: the applied state of all replicas of a node, in one RocksDB without a write-ahead log. Start with the
  * interfaces {@link io.aitta.storage.rocksdb.Store} and {@link io.aitta.storage.rocksdb.ReplicaStore}. {@code RowKeys}
  * describes the key layout, and {@code RocksReplica} applies entries and installs snapshots.
+ *
+ * <p>A row's key is a data id, a bucket, a type and the client's key ({@code RowKeys}, {@code RowLayout}). So a replica
+ * is one range of rows, and a split only divides that range: it writes two apply states and a copy of the sessions. A
+ * snapshot is received under a new data id, and installed by switching the apply state to it. The price is a seek into
+ * each of the 256 buckets for a key range without a hash tag. {@code ExpiryIndex} avoids those seeks for expired keys,
+ * and {@code RangeDeletion} avoids most of the range tombstones.
+ *
+ * <p>If flushes or compactions fall behind, {@code WritePacer} lets writes wait in their primary's queue, so that
+ * RocksDB does not block the thread that also votes.
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>Whether a disk has free space for a write: {@code DiskMonitor}, {@code DiskSpaceTracker}, {@code Replica}.
+ * </ul>
  */
 package io.aitta.storage.rocksdb;

@@ -2,5 +2,21 @@
  * Executes moves and primary transfers. Start at {@link io.aitta.topology.reconciler.Reconciler}, which turns the
  * reports of replica groups into commands for their primaries and for the topology.
  * {@link io.aitta.topology.reconciler.MoveSteps} has the steps of a move.
+ *
+ * <p>The topology is the desired state. {@code Reconciler} compares it with what the groups report, and each move
+ * continues with the step that the group's membership shows to be next. No step is recorded, so any later orchestrator
+ * can continue:
+ *
+ * <pre>{@code
+ * add a learner -> snapshot -> catch up -> promote to voter -> transfer the primary, if it moves -> remove the old replica
+ * }</pre>
+ *
+ * <h2>Where things are decided</h2>
+ *
+ * <ul>
+ *   <li>When a partition splits, and whether it may: {@code SplitPolicy}, from what {@code UsageMeter} and
+ *       {@code WriteLoad} measure; {@code SplitRules}.
+ *   <li>When the replicas of a lost node are replaced: {@code NodeUptimes}.
+ * </ul>
  */
 package io.aitta.topology.reconciler;

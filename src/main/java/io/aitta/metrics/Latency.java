@@ -12,7 +12,7 @@ public final class Latency {
     };
 
     /** The number of buckets: one for each bound, and one for everything above the last bound. */
-    static final int CLASSES = BOUNDS_MILLIS.length + 1;
+    public static final int CLASSES = BOUNDS_MILLIS.length + 1;
 
     private Latency() {}
 

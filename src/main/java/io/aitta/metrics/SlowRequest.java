@@ -1,5 +1,7 @@
 package io.aitta.metrics;
 
+import io.aitta.common.NodeId;
+
 /**
  * A slow request, recorded on completion. It contains no value, and only a prefix of the key.
  *
@@ -22,4 +24,34 @@ public record SlowRequest(
         String outcome,
         WriteStages stages,
         String requestId,
-        String traceId) {}
+        String traceId) {
+    /** @param node the one that received the request */
+    public io.aitta.proto.v1.SlowRequest message(NodeId node) {
+        var message = io.aitta.proto.v1.SlowRequest.newBuilder()
+                .setWallTimeMillis(wallMillis)
+                .setNode(node.value())
+                .setOperation(operation)
+                .setTable(table)
+                .setKey(key)
+                .setMillis(millis(nanos))
+                .setOutcome(outcome)
+                .setRequestId(requestId)
+                .setTraceId(traceId);
+        if (partition >= 0) {
+            message.setPartition(partition);
+        }
+        if (stages != null) {
+            message.getStagesBuilder()
+                    .setQueueMillis(millis(stages.queueNanos()))
+                    .setJournalMillis(millis(stages.journalNanos()))
+                    .setReplicationMillis(millis(stages.replicationNanos()))
+                    .setApplyMillis(millis(stages.applyNanos()));
+        }
+        return message.build();
+    }
+
+    /** Rounded to microseconds. */
+    public static double millis(long nanos) {
+        return Math.round(nanos / 1e3) / 1e3;
+    }
+}

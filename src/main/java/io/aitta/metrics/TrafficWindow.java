@@ -1,11 +1,8 @@
 package io.aitta.metrics;
 
-import io.aitta.metrics.NodeStatistics.ResourceUsage;
-import io.aitta.metrics.NodeStatistics.TableTraffic;
 import io.aitta.metrics.RequestMetrics.Totals;
-import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.List;
+import io.aitta.proto.record.v1.TableTraffic;
+import java.util.HashMap;
 import java.util.Map;
 
 /** The traffic of tables in the last ten seconds, as the difference of running totals. Not thread-safe. */
@@ -19,48 +16,30 @@ public final class TrafficWindow {
         sample(nowNanos, requests.totals());
     }
 
-    public NodeStatistics statistics(ResourceUsage now) {
-        return new NodeStatistics(
-                nanos(),
-                traffic(),
-                now.storeBytes(),
-                now.diskBytes(),
-                now.diskFreeBytes(),
-                now.requestsInFlight(),
-                now.crossSlotRequests());
-    }
-
     /** @param totals cumulative totals by table */
     void sample(long nowNanos, Map<String, Totals> totals) {
         window.sample(nowNanos, totals);
     }
 
-    /** The length of the window in nanoseconds; 0 if there is no data yet. */
-    long nanos() {
-        return window.isKnown() ? window.nanos() : 0;
-    }
-
-    List<TableTraffic> traffic() {
-        var traffic = new ArrayList<TableTraffic>();
+    /** The traffic by table; empty before the second sample. */
+    public Map<String, TableTraffic> traffic() {
+        var traffic = new HashMap<String, TableTraffic>();
         if (!window.isKnown()) {
             return traffic;
         }
         var before = window.first();
         window.last().forEach((table, now) -> {
             var then = before.getOrDefault(table, NOTHING);
-            traffic.add(new TableTraffic(
-                    table,
-                    difference(now.reads(), then.reads()),
-                    difference(now.writes(), then.writes()),
-                    Math.max(0, now.failures() - then.failures())));
+            // Counts restart at 0 if a table is dropped and created again.
+            var counted = TableTraffic.newBuilder()
+                    .setWindowNanos(window.nanos())
+                    .setFailures(Math.max(0, now.failures() - then.failures()));
+            for (int i = 0; i < Latency.CLASSES; i++) {
+                counted.addReads(Math.max(0, now.reads()[i] - then.reads()[i]))
+                        .addWrites(Math.max(0, now.writes()[i] - then.writes()[i]));
+            }
+            traffic.put(table, counted.build());
         });
         return traffic;
-    }
-
-    /** Counts restart at 0 if a table is dropped and created again. */
-    private static long[] difference(long[] now, long[] then) {
-        var difference = new long[now.length];
-        Arrays.setAll(difference, i -> Math.max(0, now[i] - then[i]));
-        return difference;
     }
 }

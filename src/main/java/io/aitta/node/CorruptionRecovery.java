@@ -5,7 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.node.RebuildCheck.Safe;
 import io.aitta.node.RebuildCheck.Unsafe;
 import io.aitta.node.RebuildCheck.Verdict;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.Placements;
 import java.io.IOException;
@@ -52,14 +52,15 @@ final class CorruptionRecovery implements AutoCloseable {
     private final Optional<Rebuild> last;
     private final LocalReplicas replicas;
     private final Placements placements;
-    private final NodeAgents agents;
+    private final NodeAgentClient agents;
 
     /** Null until the peers have confirmed. From then on, the replicas stay suspended. */
     private Rebuild decided;
 
     private volatile boolean closed;
 
-    CorruptionRecovery(NodeId self, Path dataDir, LocalReplicas replicas, Placements placements, NodeAgents agents) {
+    CorruptionRecovery(
+            NodeId self, Path dataDir, LocalReplicas replicas, Placements placements, NodeAgentClient agents) {
         this.self = self;
         this.dataDir = dataDir;
         this.last = Rebuild.lastIn(dataDir);
@@ -147,18 +148,17 @@ final class CorruptionRecovery implements AutoCloseable {
                 .map(peer -> agents.reports(peer.getKey(), peer.getValue(), REQUEST_TIMEOUT)
                         .toCompletableFuture())
                 .toList();
-        var peers = byPeer.entrySet().stream()
-                .map(peer -> agents.describe(peer.getKey(), peer.getValue(), REQUEST_TIMEOUT)
-                        .toCompletableFuture())
-                .toList();
+        var peers = agents.statuses(
+                        byPeer.keySet(),
+                        peer -> NodeAgentClient.replicasOf(byPeer.get(peer)).build(),
+                        REQUEST_TIMEOUT)
+                .toCompletableFuture();
         var check = new RebuildCheck(
                 self,
                 groups.stream()
                         .flatMap(group -> await(group, List.of()).stream())
                         .toList(),
-                peers.stream()
-                        .flatMap(peer -> await(peer, Optional.empty()).stream())
-                        .toList());
+                await(peers, Map.of()));
         return check.decide(holders);
     }
 

@@ -48,9 +48,8 @@ import io.aitta.orchestrator.OrchestratorSettings;
 import io.aitta.orchestrator.PortProbe;
 import io.aitta.orchestrator.RememberedAddresses;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.BulkReads;
 import io.aitta.partition.replica.Checkpointer;
 import io.aitta.partition.replica.CriticalActors;
@@ -205,7 +204,7 @@ final class Node implements AutoCloseable {
     private HealthMonitor monitor;
     private TopologyPlacements placements;
     private TopologyView view;
-    private NodeAgents agents;
+    private NodeAgentClient agents;
     private Metrics metrics;
     private Ports ports;
 
@@ -391,7 +390,7 @@ final class Node implements AutoCloseable {
                         metrics,
                         gauges)),
                 NodeAgent.NAME);
-        agents = new ClusterNodeAgents(self, routing.calls());
+        agents = new NodeAgentClient(self, routing.calls());
         replicas.stalls().start(self, system, storage.journal()::busyNanos, StallDetector.LIMIT);
         Checkpointer.start(
                 system, store, replicas, sections.replica().checkpointInterval(), Checkpointer.MAX_REPLAY_BYTES);

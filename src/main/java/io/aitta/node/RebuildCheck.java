@@ -2,9 +2,8 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.Term;
 import io.aitta.topology.reconciler.PartitionReport;
 import java.util.Collection;
@@ -42,23 +41,18 @@ final class RebuildCheck {
 
     private final NodeId self;
     private final Map<PartitionId, PartitionReport> primaries = new HashMap<>();
-    private final Map<NodeId, NodeReport> nodes = new HashMap<>();
-    private final Map<NodeId, Map<PartitionId, ReplicaReport>> replicas = new HashMap<>();
+    private final Map<NodeId, NodeReport> nodes;
 
     /**
      * @param groups the reports of primaries on other nodes
      * @param peers the reports of the other nodes that have responded
      */
-    RebuildCheck(NodeId self, Collection<PartitionReport> groups, Collection<NodeReport> peers) {
+    RebuildCheck(NodeId self, Collection<PartitionReport> groups, Map<NodeId, NodeReport> peers) {
         this.self = self;
         groups.stream()
                 .sorted(Comparator.comparing(PartitionReport::term))
                 .forEach(group -> primaries.put(group.partition(), group));
-        for (var peer : peers) {
-            nodes.put(peer.node(), peer);
-            var own = replicas.computeIfAbsent(peer.node(), node -> new HashMap<>());
-            peer.replicas().forEach(replica -> own.put(replica.partition(), replica));
-        }
+        this.nodes = peers;
     }
 
     /** @param holders the partitions of which this node may have data, each with the nodes that hold it */
@@ -103,18 +97,20 @@ final class RebuildCheck {
         if (node == null) {
             return Optional.of("does not respond");
         }
-        if (node.corrupt()) {
+        if (node.getCorrupt()) {
             return Optional.of("has corrupt data too");
         }
-        var replica = replicas.get(voter).get(group.partition());
-        if (replica == null || replica.failed()) {
+        var replica = node.getReplicasMap().get(group.partition().toString());
+        if (replica == null || replica.getState().getFailed()) {
             return Optional.of("has no running replica");
         }
-        if (replica.term() != group.term().value() || !replica.primary().equals(Optional.of(group.primary()))) {
+        if (replica.getState().getTerm() != group.term().value()
+                || !replica.getPrimary().equals(group.primary().value())) {
             return Optional.of("does not follow the primary " + group.primary());
         }
         boolean isUpToDate = voter.equals(group.primary())
-                || replica.role() == Role.SECONDARY && group.peers().get(voter).caughtUp();
+                || replica.getRole() == Role.ROLE_SECONDARY
+                        && group.peers().get(voter).caughtUp();
         return isUpToDate ? Optional.empty() : Optional.of("has not caught up");
     }
 }

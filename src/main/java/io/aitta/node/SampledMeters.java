@@ -2,10 +2,11 @@ package io.aitta.node;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.metrics.NodeStatistics.ResourceUsage;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.v1.NodeStatus;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import io.aitta.storage.rocksdb.StoreStatistics;
@@ -22,7 +23,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
@@ -37,16 +37,15 @@ final class SampledMeters {
     private static final Logger LOG = LoggerFactory.getLogger(SampledMeters.class);
     private static final String OTHER = "(other)";
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final ResourceUsage NOTHING = new ResourceUsage(Map.of(), 0, 0, 0, Map.of());
 
     /** @param journalBytes gives the size of the journal on disk */
     record Sources(
             NodeId self,
             LocalReplicas replicas,
-            NodeAgents agents,
+            NodeAgentClient agents,
             Store store,
             Supplier<CompletionStage<Long>> journalBytes,
-            Supplier<ResourceUsage> holdings) {}
+            Supplier<LoadReport> holdings) {}
 
     private final MeterRegistry registry;
     private final Sources sources;
@@ -56,7 +55,7 @@ final class SampledMeters {
     private final MultiGauge expiryLag;
     private final MultiGauge tableBytes;
     private volatile StoreStatistics store = new StoreStatistics(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0);
-    private volatile ResourceUsage holdings = NOTHING;
+    private volatile NodeStatus holdings = NodeStatus.getDefaultInstance();
     private volatile long journalBytes;
 
     /** @param mostPartitions the maximum number of partitions with labels of their own */
@@ -81,11 +80,11 @@ final class SampledMeters {
         gauge(
                 "aitta.disk.size.bytes",
                 "Size of the file system that holds the node's data",
-                sample -> sample.holdings.diskBytes());
+                sample -> sample.holdings.getDiskBytes());
         gauge(
                 "aitta.disk.free.bytes",
                 "Free space in the file system that holds the node's data",
-                sample -> sample.holdings.diskFreeBytes());
+                sample -> sample.holdings.getDiskFreeBytes());
     }
 
     private void ofStore() {
@@ -141,7 +140,7 @@ final class SampledMeters {
     void sample() {
         try {
             store = sources.store.statistics();
-            holdings = sources.holdings.get();
+            holdings = sources.holdings.get().getStatus();
         } catch (StoreException failure) {
             LOG.warn("Cannot read the metrics of the store", failure);
         }
@@ -151,10 +150,9 @@ final class SampledMeters {
             }
         });
         var sizes = new HashMap<Tags, Long>();
-        new TreeMap<>(holdings.storeBytes())
-                .entrySet().stream()
-                        .limit(mostPartitions)
-                        .forEach(size -> sizes.put(Tags.of("table", size.getKey()), size.getValue()));
+        holdings.getTablesList().stream()
+                .limit(mostPartitions)
+                .forEach(table -> sizes.put(Tags.of("table", table.getTable()), table.getStoreBytes()));
         put(tableBytes, sizes);
         var labelled = labelled();
         putHasPrimary(labelled);

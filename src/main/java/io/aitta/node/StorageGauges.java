@@ -2,15 +2,15 @@ package io.aitta.node;
 
 import io.aitta.api.AdmissionControl;
 import io.aitta.api.SlotRule;
-import io.aitta.metrics.NodeStatistics.ResourceUsage;
+import io.aitta.proto.record.v1.LoadReport;
 import io.aitta.storage.rocksdb.Store;
 import io.aitta.storage.rocksdb.StoreException;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,25 +20,27 @@ import org.slf4j.LoggerFactory;
  * logged. Thread-safe.
  */
 record StorageGauges(Store store, Path directory, AdmissionControl admission, SlotRule slotRule)
-        implements Supplier<ResourceUsage> {
+        implements Supplier<LoadReport> {
     private static final Logger LOG = LoggerFactory.getLogger(StorageGauges.class);
 
     @Override
-    public ResourceUsage get() {
-        long all = 0;
-        long free = 0;
+    public LoadReport get() {
+        var load = LoadReport.newBuilder().putAllCrossSlotRequests(slotRule.recentCrossSlotRequests());
+        var status = load.getStatusBuilder().setRequestsInFlight(admission.requests());
         try {
             FileStore disk = Files.getFileStore(directory);
-            all = disk.getTotalSpace();
-            free = disk.getUsableSpace();
+            status.setDiskBytes(disk.getTotalSpace()).setDiskFreeBytes(disk.getUsableSpace());
         } catch (IOException failure) {
             LOG.warn("Cannot read the free disk space of {}", directory, failure);
         }
-        return new ResourceUsage(storeBytes(), all, free, admission.requests(), slotRule.recentCrossSlotRequests());
+        storeBytes()
+                .forEach((table, bytes) ->
+                        status.addTablesBuilder().setTable(table).setStoreBytes(bytes));
+        return load.build();
     }
 
     private Map<String, Long> storeBytes() {
-        var byTable = new HashMap<String, Long>();
+        var byTable = new TreeMap<String, Long>();
         try {
             store.replicaBytes().forEach((partition, bytes) -> byTable.merge(partition.table(), bytes, Long::sum));
         } catch (StoreException failure) {

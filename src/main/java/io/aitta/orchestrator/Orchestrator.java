@@ -3,7 +3,7 @@ package io.aitta.orchestrator;
 import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth;
 import io.aitta.orchestrator.OrchestratorMessage.Hello;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.CriticalActors;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.ErrorReason;
@@ -76,7 +76,7 @@ public final class Orchestrator {
             TopologyView view,
             ClusterHealth health,
             PartitionAccess access,
-            NodeAgents agents,
+            NodeAgentClient agents,
             Consumer<KnownCluster> onWelcome,
             BiConsumer<String, String> onRejected) {}
 
@@ -126,7 +126,7 @@ public final class Orchestrator {
         final OrchestratorSettings settings;
         final MetaStore meta;
         final ClusterHealth health;
-        final NodeAgents agents;
+        final NodeAgentClient agents;
         final Supplier<ReconcilerLoop.Decider> newDecider;
         final Consumer<Topology> outlet;
         final ChangeQueue queue;

@@ -5,6 +5,7 @@ import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.ChangeQueue.Waiting;
 import io.aitta.orchestrator.Orchestrator.SharedState;
 import io.aitta.orchestrator.OrchestratorMessage.FormerReplicaGone;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.topology.AdminCommand;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
@@ -60,9 +61,10 @@ final class ReplicaRemovalBarrier {
      * before.
      */
     private CompletionStage<Boolean> awaitGone(NodeId node, PartitionId partition, Waiting waiting) {
-        return shared.agents.describe(node, Set.of(partition), RESPONSE_TIMEOUT).thenCompose(result -> {
+        var query = NodeAgentClient.replicasOf(Set.of(partition)).build();
+        return shared.agents.status(node, query, RESPONSE_TIMEOUT).thenCompose(result -> {
             // A node that is up and does not respond may still have the data.
-            boolean isGone = result.map(response -> response.replicas().isEmpty())
+            boolean isGone = result.map(response -> response.getReplicasCount() == 0)
                     .orElseGet(() -> !shared.health.up().contains(node));
             if (isGone || waiting.isLate(System.nanoTime())) {
                 return CompletableFuture.completedFuture(isGone);

@@ -25,7 +25,6 @@ class TrafficWindowTest {
     @Test
     void oneLookTellsNothing() {
         at(1, totals(5, 5, 5));
-        assertThat(window.nanos()).isZero();
         assertThat(window.traffic()).isEmpty();
     }
 
@@ -34,25 +33,25 @@ class TrafficWindowTest {
         for (int second = 0; second <= 30; second++) {
             at(second, totals(second * 10, second, 0));
         }
-        assertThat(window.nanos()).isEqualTo(TimeUnit.SECONDS.toNanos(10));
-        var traffic = window.traffic().get(0);
-        assertThat(traffic.reads()[2]).isEqualTo(100);
-        assertThat(traffic.writes()[3]).isEqualTo(10);
+        assertThat(window.traffic().get("t").getWindowNanos()).isEqualTo(TimeUnit.SECONDS.toNanos(10));
+        var traffic = window.traffic().get("t");
+        assertThat(traffic.getReads(2)).isEqualTo(100);
+        assertThat(traffic.getWrites(3)).isEqualTo(10);
     }
 
     @Test
     void aTableThatIsNewCountsFromZero() {
         window.sample(0, Map.of());
         at(1, totals(7, 0, 1));
-        assertThat(window.traffic().get(0).reads()[2]).isEqualTo(7);
-        assertThat(window.traffic().get(0).failures()).isOne();
+        assertThat(window.traffic().get("t").getReads(2)).isEqualTo(7);
+        assertThat(window.traffic().get("t").getFailures()).isOne();
     }
 
     @Test
     void aTableThatWasMadeAnewIsNeverBelowZero() {
         at(0, totals(100, 0, 9));
         at(1, totals(1, 0, 0));
-        assertThat(window.traffic().get(0).reads()).doesNotContain(-99);
-        assertThat(window.traffic().get(0).failures()).isZero();
+        assertThat(window.traffic().get("t").getReads(2)).isZero();
+        assertThat(window.traffic().get("t").getFailures()).isZero();
     }
 }

@@ -6,17 +6,18 @@ import static io.aitta.partition.replica.Statuses.N2;
 import static io.aitta.partition.replica.Statuses.N3;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.common.reflect.Reflection;
 import io.aitta.common.NodeId;
+import io.aitta.common.PartitionId;
 import io.aitta.node.RebuildCheck.Safe;
 import io.aitta.node.RebuildCheck.Unsafe;
 import io.aitta.node.RebuildCheck.Verdict;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
+import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.agent.TestReports;
 import io.aitta.partition.replica.FakePlacements;
 import io.aitta.partition.replica.LocalReplicas;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.GroupStatus;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
@@ -26,12 +27,16 @@ import io.aitta.topology.reconciler.PartitionReport;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -55,8 +60,8 @@ class CorruptionRecoveryTest {
 
     @BeforeEach
     void allPeersAreIntact() {
-        reports(N2, Role.PRIMARY, 7, false);
-        reports(N3, Role.SECONDARY, 7, false);
+        reports(N2, Role.ROLE_PRIMARY, 7, false);
+        reports(N3, Role.ROLE_SECONDARY, 7, false);
     }
 
     // ---- the decision -------------------------------------------------------------------------------------------
@@ -80,7 +85,7 @@ class CorruptionRecoveryTest {
 
     @Test
     void aLearnerOfAnotherNodeIsNoIntactCopyWhileThisNodeIsThePrimary() {
-        var check = new RebuildCheck(N1, List.of(), peers.values());
+        var check = new RebuildCheck(N1, List.of(), peers);
         assertThat(((Unsafe) check.decide(Map.of(PARTITION, List.of(N1, N3)))).reason())
                 .contains("no other node is its primary");
     }
@@ -108,19 +113,19 @@ class CorruptionRecoveryTest {
     void aVoterThatIsDownMayHaveThisNodesVote() {
         var n4 = new NodeId("n4");
         members = Membership.ofVoters(N1, N2, N3, n4, new NodeId("n5"));
-        reports(n4, Role.SECONDARY, 7, false);
+        reports(n4, Role.ROLE_SECONDARY, 7, false);
         assertThat(obstacle()).contains("node n5 does not respond");
     }
 
     @Test
     void aVoterInALaterTermMayHaveThisNodesVote() {
-        reports(N3, Role.SECONDARY, 8, false);
+        reports(N3, Role.ROLE_SECONDARY, 8, false);
         assertThat(obstacle()).contains("node n3 does not follow the primary n2");
     }
 
     @Test
     void twoCorruptNodesBothKeepTheirData() {
-        reports(N3, Role.SECONDARY, 7, true);
+        reports(N3, Role.ROLE_SECONDARY, 7, true);
         assertThat(obstacle()).contains("node n3 has corrupt data too");
     }
 
@@ -129,7 +134,7 @@ class CorruptionRecoveryTest {
         caughtUp = false;
         assertThat(obstacle()).contains("node n3 has not caught up");
         caughtUp = true;
-        for (var role : List.of(Role.LEARNER, Role.DISK_RESTORED)) {
+        for (var role : List.of(Role.ROLE_LEARNER, Role.ROLE_UNSPECIFIED)) {
             reports(N3, role, 7, false);
             assertThat(obstacle()).contains("node n3 has not caught up");
         }
@@ -156,7 +161,7 @@ class CorruptionRecoveryTest {
 
     @Test
     void anElectionJustBeforeTheSuspensionCancelsTheRebuild() {
-        whileSuspended = () -> reports(N3, Role.SECONDARY, 8, false);
+        whileSuspended = () -> reports(N3, Role.ROLE_SECONDARY, 8, false);
         assertThat(recovery().attempt(NOW)).isPresent();
         assertThat(Rebuild.pendingIn(dataDir)).isEmpty();
         assertThat(replicas.isSuspended()).isFalse();
@@ -199,20 +204,30 @@ class CorruptionRecoveryTest {
     }
 
     private CorruptionRecovery recovery() {
-        var agents = Reflection.newProxy(NodeAgents.class, (proxy, method, arguments) -> {
-            if (replicas.isSuspended()) {
-                whileSuspended.run();
+        var agents = new NodeAgentClient(N1, null) {
+            @Override
+            public CompletionStage<Optional<NodeReport>> status(NodeId node, NodeQuery query, Duration limit) {
+                return respond(() -> Optional.ofNullable(peers.get(node)));
             }
-            return CompletableFuture.completedFuture(
-                    method.getName().equals("describe")
-                            ? Optional.ofNullable(peers.get((NodeId) arguments[0]))
-                            : arguments[0].equals(N2) ? List.of(group()) : List.of());
-        });
+
+            @Override
+            public CompletionStage<List<PartitionReport>> reports(
+                    NodeId node, Collection<PartitionId> partitions, Duration limit) {
+                return respond(() -> node.equals(N2) ? List.of(group()) : List.of());
+            }
+
+            private <T> CompletionStage<T> respond(Supplier<T> response) {
+                if (replicas.isSuspended()) {
+                    whileSuspended.run();
+                }
+                return CompletableFuture.completedFuture(response.get());
+            }
+        };
         return new CorruptionRecovery(N1, dataDir, replicas, new FakePlacements(), agents);
     }
 
     private Verdict verdict() {
-        return new RebuildCheck(N1, List.of(group()), peers.values()).decide(Map.of(PARTITION, members.all()));
+        return new RebuildCheck(N1, List.of(group()), peers).decide(Map.of(PARTITION, members.all()));
     }
 
     private String obstacle() {
@@ -229,7 +244,12 @@ class CorruptionRecoveryTest {
     }
 
     private void reports(NodeId node, Role role, long term, boolean corrupt) {
-        var replica = new ReplicaReport(PARTITION, false, role, Optional.of(N2), term, 100, 7, 100, 0, 0, false, false);
-        peers.put(node, new NodeReport(node, List.of(replica), corrupt, 0, 0, 0, 0, 0, List.of()));
+        var replica = TestReports.replica(role, term, 100).setPrimary(N2.value());
+        peers.put(
+                node,
+                NodeReport.newBuilder()
+                        .setCorrupt(corrupt)
+                        .putReplicas(PARTITION.toString(), replica.build())
+                        .build());
     }
 }

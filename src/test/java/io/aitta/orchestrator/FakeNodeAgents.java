@@ -2,10 +2,11 @@ package io.aitta.orchestrator;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.metrics.NodeStatistics;
-import io.aitta.metrics.SlowRequest;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.agent.TestReports;
 import io.aitta.partition.replica.Declined;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.raft.GroupStatus;
 import io.aitta.raft.Membership;
 import io.aitta.topology.Epoch;
@@ -24,7 +25,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Node agents that return the reports of a test, and record the commands and requests that they get. Thread-safe. */
-final class FakeNodeAgents implements NodeAgents {
+final class FakeNodeAgents extends NodeAgentClient {
     final List<ReplicaCommand> performed = new CopyOnWriteArrayList<>();
     final List<NodeId> asked = new CopyOnWriteArrayList<>();
     private final Map<PartitionId, PartitionReport> reports = new HashMap<>();
@@ -33,6 +34,10 @@ final class FakeNodeAgents implements NodeAgents {
     final Set<PartitionId> leftovers = ConcurrentHashMap.newKeySet();
 
     private final Map<NodeId, CompletableFuture<List<PartitionReport>>> held = new HashMap<>();
+
+    FakeNodeAgents() {
+        super(null, null);
+    }
 
     synchronized void reports(PartitionReport report) {
         reports.put(report.partition(), report);
@@ -106,46 +111,11 @@ final class FakeNodeAgents implements NodeAgents {
     }
 
     @Override
-    public CompletionStage<Optional<NodeReport>> describe(
-            NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        var replicas = partitions.stream()
-                .filter(leftovers::contains)
-                .map(id ->
-                        new ReplicaReport(id, true, Role.SECONDARY, Optional.empty(), 0, 0, 0, 0, 0, 0, false, false))
-                .toList();
-        return CompletableFuture.completedFuture(
-                Optional.of(new NodeReport(node, replicas, false, 0, 0, 0, 0, 0, List.of())));
-    }
-
-    @Override
-    public CompletionStage<Optional<Vitals>> vitals(NodeId node, Duration limit) {
-        throw new UnsupportedOperationException("vitals");
-    }
-
-    @Override
-    public CompletionStage<Optional<Usage>> usage(NodeId node, Duration limit) {
-        return CompletableFuture.completedFuture(Optional.empty());
-    }
-
-    @Override
-    public CompletionStage<Optional<NodeStatistics>> statistics(NodeId node, Duration limit) {
-        throw new UnsupportedOperationException("statistics");
-    }
-
-    @Override
-    public CompletionStage<Optional<List<SlowRequest>>> slow(NodeId node, String table, int most, Duration limit) {
-        throw new UnsupportedOperationException("slow");
-    }
-
-    @Override
-    public CompletionStage<Optional<Digest>> beginDigest(
-            NodeId node, PartitionId partition, String comparison, Duration limit) {
-        throw new UnsupportedOperationException("beginDigest");
-    }
-
-    @Override
-    public CompletionStage<Optional<Digest>> digest(
-            NodeId node, PartitionId partition, String comparison, Duration limit) {
-        throw new UnsupportedOperationException("digest");
+    public CompletionStage<Optional<NodeReport>> status(NodeId node, NodeQuery query, Duration limit) {
+        var report = NodeReport.newBuilder();
+        query.getPartitionsList().stream()
+                .filter(partition -> leftovers.contains(PartitionId.parse(partition)))
+                .forEach(partition -> report.putReplicas(partition, TestReports.FAILED));
+        return CompletableFuture.completedFuture(Optional.of(report.build()));
     }
 }

@@ -2,12 +2,9 @@ package io.aitta.orchestrator;
 
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_DRAIN;
 
-import com.google.protobuf.ByteString;
 import com.typesafe.config.ConfigFactory;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.common.SlotRange;
-import io.aitta.partition.agent.NodeAgents;
 import io.aitta.proto.v1.ErrorReason;
 import io.aitta.proto.v1.ReadConsistency;
 import io.aitta.proto.v1.TableOptions;
@@ -18,7 +15,6 @@ import io.aitta.topology.TopologyCommand.PrimaryReport;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.membership.KnownCluster;
 import io.aitta.topology.membership.SeedElection;
-import io.aitta.topology.reconciler.PartitionUsage;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
@@ -28,11 +24,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 class MessageSerializationTest {
-    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString(
-                    "pekko.actor.provider = local\n"
+    private static final ActorTestKit KIT =
+            ActorTestKit.create(ConfigFactory.parseString("pekko.actor.provider = local\n"
                             + "pekko.actor.allow-java-serialization = off\n"
                             + "pekko.actor.serialization-bindings { \"io.aitta.config.CborMessage\" = jackson-cbor }")
-            .withFallback(ConfigFactory.load()));
+                    .withFallback(ConfigFactory.load()));
 
     private final SerializationTestKit serialization = KIT.serializationTestKit();
 
@@ -86,10 +82,6 @@ class MessageSerializationTest {
         survives(new OrchestratorReply.Unknown("sentence"));
         var shortage = new SpaceShortage(MOVE_CAUSE_DRAIN, new NodeId("n1"), 2, 100);
         survives(new OrchestratorReply.Status(OptionalInt.of(1), List.of(shortage)));
-        var hot = new PartitionUsage.HotSlot(3, ByteString.copyFromUtf8("k"), 60);
-        var primary = new PartitionUsage(new PartitionId("t", 1, 2), SlotRange.ALL, 7, 1, 0.5, Optional.of(hot));
-        survives(new NodeAgents.Usage(
-                -1, 7, List.of(new NodeAgents.ReplicaSize(new PartitionId("t", 1, 2), 7)), List.of(primary), true));
         survives(new RegistrarMessage.Welcome(cluster()));
         survives(new RegistrarMessage.JoinRejected(ErrorReason.NODE_REMOVED, "sentence"));
     }

@@ -8,7 +8,7 @@ import io.aitta.orchestrator.OrchestratorClient;
 import io.aitta.orchestrator.OrchestratorClient.HistoryReply;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.proto.v1.Admin;
 import io.aitta.proto.v1.TopologyHistory;
@@ -32,7 +32,7 @@ public record AdminServiceFactory(
         TopologyView view,
         TopologySource messages,
         ClusterHealth health,
-        NodeAgents agents,
+        NodeAgentClient agents,
         Duration slowThreshold,
         PartitionAccess partitions,
         LimitSettings limits,

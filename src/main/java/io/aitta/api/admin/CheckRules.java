@@ -22,17 +22,18 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.Fault;
 import io.aitta.orchestrator.OrchestratorReply;
-import io.aitta.partition.agent.NodeAgents.Vitals;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.proto.v1.DiskSpace;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.Role;
-import io.aitta.storage.rocksdb.DiskMonitor.Disk;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.TableInfo;
 import io.aitta.topology.Topology;
@@ -44,6 +45,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 
 /**
@@ -74,7 +76,6 @@ final class CheckRules {
      *
      * @param nodes the nodes with their states, as this node sees them
      * @param faults of the nodes that are unhealthy
-     * @param vitals the reports of the nodes that responded
      * @param partitions the partitions with their live state
      * @param planned the orchestrator's status
      */
@@ -82,7 +83,6 @@ final class CheckRules {
             Topology topology,
             List<Node> nodes,
             Map<NodeId, Fault> faults,
-            Map<NodeId, Vitals> vitals,
             List<Partition> partitions,
             LiveStateCollector.Reports reports,
             List<Migration> moves,
@@ -91,8 +91,13 @@ final class CheckRules {
             long nowMillis) {
         /** A node whose disk hangs may not respond, but its heartbeats arrive. */
         boolean isReached(NodeId node) {
-            return vitals.containsKey(node)
+            return reports.node(node).isPresent()
                     || faults.containsKey(node) && faults.get(node).kind() == Fault.Kind.DISK_HUNG;
+        }
+
+        /** Of the nodes that responded. */
+        List<NodeVitals> vitals() {
+            return reports.nodes().values().stream().map(NodeReport::getVitals).toList();
         }
     }
 
@@ -103,21 +108,48 @@ final class CheckRules {
         this.cluster = cluster;
     }
 
-    /** The findings, in no particular order. */
+    /** All findings, in no particular order. */
     static List<CheckFinding> findings(ClusterState cluster) {
-        var rules = new CheckRules(cluster);
-        MinorityView.of(cluster.topology(), cluster::isReached).ifPresentOrElse(rules::minority, rules::wholeCluster);
-        return rules.findings.stream().map(CheckFinding.Builder::build).toList();
+        return new CheckRules(cluster).run(true);
     }
 
-    private void wholeCluster() {
-        cluster.nodes().forEach(this::node);
+    /** The findings that must be over before any one node can be stopped. */
+    static List<CheckFinding> beforeRestart(ClusterState cluster) {
+        return new CheckRules(cluster).run(false);
+    }
+
+    private List<CheckFinding> run(boolean withAdvice) {
+        var minority = MinorityView.of(cluster.topology(), cluster::isReached);
+        minority.ifPresentOrElse(this::minority, this::settled);
+        eachDisk(this::fullDisk);
+        if (withAdvice) {
+            eachDisk(this::lowDisk);
+            if (minority.isEmpty()) {
+                advice();
+            }
+        }
+        return findings.stream().map(CheckFinding.Builder::build).toList();
+    }
+
+    /** The rules of a settled cluster. {@code aitta wait-healthy} waits until they find nothing. */
+    private void settled() {
+        cluster.nodes().stream().filter(this::affectsReplicas).forEach(this::node);
+        orchestrator();
+        cluster.moves().forEach(this::move);
+        cluster.partitions().forEach(this::partition);
+    }
+
+    /** The rules for problems that stopping a node does not make worse. They must not block a rolling restart. */
+    private void advice() {
+        cluster.nodes().stream().filter(node -> !affectsReplicas(node)).forEach(this::node);
+        cluster.nodes().stream()
+                .filter(node -> node.getDraining() && !node.getLost())
+                .forEach(node -> draining(node.getId()));
         epochs();
         clocks();
-        orchestrator();
-        cluster.partitions().forEach(this::partition);
+        balancing();
         cluster.topology().tables().forEach(this::splits);
-        cluster.vitals().values().forEach(this::expiry);
+        cluster.reports().nodes().forEach(this::expiry);
     }
 
     /** Reports only the findings that the reachable nodes have about themselves. */
@@ -128,25 +160,23 @@ final class CheckRules {
                 view.warning() + ". If they are down, start them. Only if they are lost for good, see 'aitta partition"
                         + " recover --help' and 'Most nodes are lost' in docs/TROUBLESHOOTING.md");
         view.reached().stream().filter(cluster.faults()::containsKey).forEach(this::fault);
-        cluster.vitals().forEach((node, vitals) -> vitals.disks().forEach(disk -> disk(node.value(), disk)));
     }
 
     // ---- nodes --------------------------------------------------------------------------------------------------
 
+    private boolean affectsReplicas(Node node) {
+        var id = new NodeId(node.getId());
+        return cluster.faults().containsKey(id)
+                || !cluster.topology().partitionsOn(id).isEmpty();
+    }
+
     private void node(Node node) {
-        String id = node.getId();
-        var vitals = cluster.vitals().get(new NodeId(id));
-        if (cluster.faults().containsKey(new NodeId(id))) {
+        var id = new NodeId(node.getId());
+        if (cluster.faults().containsKey(id)) {
             // Report the root cause rather than its symptoms, such as an unresponsive node.
-            fault(new NodeId(id));
+            fault(id);
         } else {
-            state(node, vitals != null);
-        }
-        if (node.getDraining() && !node.getLost()) {
-            draining(id);
-        }
-        if (vitals != null) {
-            vitals.disks().forEach(disk -> disk(id, disk));
+            state(node, cluster.reports().node(id).isPresent());
         }
     }
 
@@ -200,62 +230,73 @@ final class CheckRules {
                 + (replicas == 1 ? " replica" : " replicas");
     }
 
-    private void disk(String node, Disk disk) {
-        // On a small disk, as much again as the reserve could be all of it.
-        long margin = Math.min(disk.reserveBytes(), (disk.totalBytes() - disk.reserveBytes()) / 4);
-        boolean isLow = disk.freeBytes() < Math.max(disk.reserveBytes() + margin, LOW_DISK * disk.totalBytes());
-        String left = String.format(
-                Locale.ROOT,
-                "has %,d MiB of %,d MiB left on the disk of %s",
-                disk.freeBytes() / MIB,
-                disk.totalBytes() / MIB,
-                disk.path());
-        if (disk.isFull()) {
+    private void eachDisk(BiConsumer<String, DiskSpace> rule) {
+        cluster.vitals().forEach(vitals -> vitals.getDisksList().forEach(disk -> rule.accept(vitals.getNode(), disk)));
+    }
+
+    private void fullDisk(String node, DiskSpace disk) {
+        if (disk.getFull()) {
             String advice = String.format(
                     Locale.ROOT,
                     ", and rejects writes that add data until it has a quarter more than its reserve of %,d MiB."
                             + " Delete data or add disk space",
-                    disk.reserveBytes() / MIB);
-            about(CHECK_VERDICT_CRITICAL, CHECK_KIND_DISK, node, left + advice);
-        } else if (isLow) {
-            about(CHECK_VERDICT_DEGRADED, CHECK_KIND_DISK, node, left);
+                    disk.getReserveBytes() / MIB);
+            about(CHECK_VERDICT_CRITICAL, CHECK_KIND_DISK, node, left(disk) + advice);
         }
+    }
+
+    private void lowDisk(String node, DiskSpace disk) {
+        // On a small disk, as much again as the reserve could be all of it.
+        long margin = Math.min(disk.getReserveBytes(), (disk.getTotalBytes() - disk.getReserveBytes()) / 4);
+        if (!disk.getFull()
+                && disk.getFreeBytes() < Math.max(disk.getReserveBytes() + margin, LOW_DISK * disk.getTotalBytes())) {
+            about(CHECK_VERDICT_DEGRADED, CHECK_KIND_DISK, node, left(disk));
+        }
+    }
+
+    private static String left(DiskSpace disk) {
+        return String.format(
+                Locale.ROOT,
+                "has %,d MiB of %,d MiB left on the disk of %s",
+                disk.getFreeBytes() / MIB,
+                disk.getTotalBytes() / MIB,
+                disk.getPath());
     }
 
     private void epochs() {
         long newest = cluster.topology().epoch().value();
-        for (Vitals vitals : cluster.vitals().values()) {
-            newest = Math.max(newest, vitals.epoch());
+        for (NodeVitals vitals : cluster.vitals()) {
+            newest = Math.max(newest, vitals.getEpoch());
         }
-        for (Vitals vitals : cluster.vitals().values()) {
-            if (vitals.epoch() < newest) {
+        for (NodeVitals vitals : cluster.vitals()) {
+            if (vitals.getEpoch() < newest) {
                 about(
                         CHECK_VERDICT_DEGRADED,
                         CHECK_KIND_EPOCH,
-                        vitals.node().value(),
-                        "knows the topology of epoch " + vitals.epoch() + ", but the newest epoch is " + newest);
+                        vitals.getNode(),
+                        "knows the topology of epoch " + vitals.getEpoch() + ", but the newest epoch is " + newest);
             }
         }
     }
 
     /** Compares each clock with the median, so that one wrong clock does not make the others look wrong. */
     private void clocks() {
-        var ahead = cluster.vitals().values().stream()
-                .map(Vitals::clockAheadMillis)
+        var ahead = cluster.vitals().stream()
+                .map(NodeVitals::getClockAheadMillis)
                 .sorted()
                 .toList();
         if (ahead.size() < 2) {
             return;
         }
         long middle = ahead.get((ahead.size() - 1) / 2);
-        for (Vitals vitals : cluster.vitals().values()) {
-            long difference = vitals.clockAheadMillis() - middle;
-            long surely = Math.abs(difference) - vitals.clockUncertaintyMillis();
+        for (NodeVitals vitals : cluster.vitals()) {
+            long difference = vitals.getClockAheadMillis() - middle;
+            long surely = Math.abs(difference) - vitals.getClockUncertaintyMillis();
             if (surely > MAX_CLOCK_DIFFERENCE_MILLIS) {
                 about(
                         surely > CRITICAL_CLOCK_DIFFERENCE_MILLIS ? CHECK_VERDICT_CRITICAL : CHECK_VERDICT_DEGRADED,
                         CHECK_KIND_CLOCK,
-                        vitals.node().value(),
+                        vitals.getNode(),
                         "has a clock that is " + Math.abs(difference) + " ms "
                                 + (difference > 0 ? "ahead of" : "behind") + " the others'");
             }
@@ -276,6 +317,9 @@ final class CheckRules {
                     "",
                     cluster.planned().movesPlanned().getAsInt() + " moves are planned and wait for their turn");
         }
+    }
+
+    private void balancing() {
         for (SpaceShortage shortage : cluster.planned().shortages()) {
             // An imbalance puts no data at risk.
             var severity = shortage.cause() == MOVE_CAUSE_BALANCE ? CHECK_VERDICT_HEALTHY : CHECK_VERDICT_DEGRADED;
@@ -285,7 +329,6 @@ final class CheckRules {
         if (cluster.topology().moves().balancingPaused()) {
             about(CHECK_VERDICT_HEALTHY, CHECK_KIND_MOVE, "", "balancing is paused");
         }
-        cluster.moves().forEach(this::move);
     }
 
     private void move(Migration move) {
@@ -317,8 +360,9 @@ final class CheckRules {
             default -> {}
         }
         long voters = primaries + with(partition, Role.ROLE_SECONDARY);
-        // One replica is enough in a single-node cluster. Its tables ask for more only in case the cluster grows.
-        if (voters < partition.getReplicasWanted() && cluster.topology().nodes().size() > 1) {
+        // One replica is enough in a single-node cluster. Its tables ask for more only in case the cluster grows,
+        // which it does as soon as another node is joining.
+        if (voters < partition.getReplicasWanted() && cluster.nodes().size() > 1) {
             about(
                     CHECK_VERDICT_DEGRADED,
                     partition,
@@ -388,19 +432,19 @@ final class CheckRules {
         }
     }
 
-    private void expiry(Vitals vitals) {
-        for (var lag : vitals.expiryLags()) {
-            if (lag.millis() > MAX_EXPIRY_LAG_MILLIS) {
-                var id = lag.partition();
-                String message = id.table() + "/" + id.partition() + " is " + lag.millis() / 1_000
+    private void expiry(NodeId node, NodeReport report) {
+        report.getExpiryLagMillisMap().forEach((partition, millis) -> {
+            if (millis > MAX_EXPIRY_LAG_MILLIS) {
+                var id = PartitionId.parse(partition);
+                String message = id.table() + "/" + id.partition() + " is " + millis / 1_000
                         + " s behind in removing expired keys: they read as missing, but still take space, and their"
-                        + " events are late. If this lasts, check the load and the disk of node " + vitals.node();
+                        + " events are late. If this lasts, check the load and the disk of node " + node;
                 add(CHECK_VERDICT_DEGRADED, CHECK_KIND_EXPIRY, message)
-                        .setNode(vitals.node().value())
+                        .setNode(node.value())
                         .setTable(id.table())
                         .setPartition(id.partition());
             }
-        }
+        });
     }
 
     private static long with(Partition partition, Role role) {

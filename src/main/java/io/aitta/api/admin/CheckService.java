@@ -11,7 +11,6 @@ import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
-import io.aitta.proto.v1.DiskSpace;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeVitals;
 import io.aitta.proto.v1.Partition;
@@ -46,6 +45,11 @@ record CheckService(
     CompletionStage<CheckClusterResponse> checkCluster(CheckClusterRequest request, Call call) {
         long deadlineNanos = call.deadlineNanos();
         return observe(deadlineNanos).thenCompose(first -> {
+            if (request.getBeforeRestart()) {
+                // A second look would drop a problem that has only changed its kind, such as an election that a lag
+                // follows.
+                return CompletableFuture.completedFuture(response(first, CheckRules.beforeRestart(first)));
+            }
             var found = CheckRules.findings(first);
             long left = deadlineNanos - System.nanoTime() - RECHECK_NANOS;
             if (found.stream().noneMatch(CheckService::isProblem) || left < RECHECK_NANOS) {
@@ -67,26 +71,23 @@ record CheckService(
     private CompletionStage<CheckRules.ClusterState> observe(long deadlineNanos) {
         Topology topology = view.current();
         List<PartitionInfo> partitions = topology.partitions();
-        var reports = live.ofGroups(partitions, deadlineNanos).toCompletableFuture();
-        var nodes = topology.nodes().stream()
-                .map(NodeInfo::id)
-                .filter(node -> !live.isDown(node))
-                .toList();
-        var vitals = live.ask(nodes, deadlineNanos, live.agents()::vitals).toCompletableFuture();
-        var moves = live.migrations(topology, move -> true, deadlineNanos).toCompletableFuture();
-        var waiting = planned.get().toCompletableFuture();
-        return CompletableFuture.allOf(reports, vitals, moves, waiting)
-                .thenApply(all -> new CheckRules.ClusterState(
-                        topology,
-                        messages.current().getNodesList(),
-                        faults(topology),
-                        vitals.join(),
-                        LivePartition.all(topology, partitions, reports.join()),
-                        reports.join(),
-                        moves.join(),
-                        waiting.join(),
-                        splits,
-                        System.currentTimeMillis()));
+        var nodes = topology.nodes().stream().map(NodeInfo::id).toList();
+        return live.ofGroups(nodes, partitions, deadlineNanos)
+                .thenCombine(
+                        planned.get(),
+                        (reports, waiting) -> new CheckRules.ClusterState(
+                                topology,
+                                messages.current().getNodesList(),
+                                faults(topology),
+                                LivePartition.all(topology, partitions, reports),
+                                reports,
+                                // From the newest topology, because a planned move may have begun meanwhile.
+                                view.current().moves().inProgress().stream()
+                                        .map(move -> MigrationEncoder.of(move, reports))
+                                        .toList(),
+                                waiting,
+                                splits,
+                                System.currentTimeMillis()));
     }
 
     private Map<NodeId, Fault> faults(Topology topology) {
@@ -148,19 +149,11 @@ record CheckService(
     }
 
     private static NodeVitals.Builder vitals(Node node, CheckRules.ClusterState cluster) {
-        var message = NodeVitals.newBuilder().setNode(node.getId()).setState(node.getState());
-        var report = cluster.vitals().get(new NodeId(node.getId()));
-        if (report != null) {
-            message.setResponded(true)
-                    .setEpoch(report.epoch())
-                    .setClockAheadMillis(report.clockAheadMillis())
-                    .setClockUncertaintyMillis(report.clockUncertaintyMillis());
-            report.disks()
-                    .forEach(disk -> message.addDisks(DiskSpace.newBuilder()
-                            .setPath(disk.path())
-                            .setFreeBytes(disk.freeBytes())
-                            .setTotalBytes(disk.totalBytes())));
-        }
-        return message;
+        return cluster.reports()
+                .node(new NodeId(node.getId()))
+                .map(report -> report.getVitals().toBuilder())
+                .orElseGet(NodeVitals::newBuilder)
+                .setNode(node.getId())
+                .setState(node.getState());
     }
 }

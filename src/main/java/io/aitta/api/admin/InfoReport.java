@@ -1,10 +1,10 @@
 package io.aitta.api.admin;
 
+import com.google.common.collect.Maps;
 import io.aitta.common.NodeId;
 import io.aitta.metrics.Latency;
-import io.aitta.metrics.NodeStatistics;
-import io.aitta.metrics.NodeStatistics.TableTraffic;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.TableTraffic;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
@@ -20,19 +20,20 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 
 /**
  * Computes the response to {@code GetInfo} from the nodes' reports. Immutable.
  *
  * @param onlyTable empty: all tables
  * @param partitions the partitions of these tables, with their live state
- * @param statistics the reports of the nodes that responded
+ * @param loads the reports of the nodes that responded
  */
-record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, NodeStatistics> statistics) {
+record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, LoadReport> loads) {
     Traffic traffic() {
-        return traffic(statistics.values(), this::isWanted);
+        return traffic(loads.values(), this::isWanted);
     }
 
     private boolean isWanted(String table) {
@@ -46,9 +47,11 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .setPartitions(table.getPartitions())
                 .setReplicasWanted(table.getReplicas())
                 .setUnderReplicated(table.getUnderReplicated())
-                .setTraffic(traffic(statistics.values(), name::equals))
-                .setStoreBytes(statistics.values().stream()
-                        .mapToLong(ofNode -> ofNode.storeBytes().getOrDefault(name, 0L))
+                .setTraffic(traffic(loads.values(), name::equals))
+                .setStoreBytes(loads.values().stream()
+                        .flatMap(load -> load.getStatus().getTablesList().stream())
+                        .filter(onNode -> onNode.getTable().equals(name))
+                        .mapToLong(TableStatus::getStoreBytes)
                         .sum());
         var own = partitions.stream()
                 .filter(partition -> partition.getTable().equals(name))
@@ -57,8 +60,8 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .map(Partition::getLoad)
                 .filter(PartitionLoad::hasHotSlot)
                 .forEach(load -> status.addHotSlots(load.getHotSlot()));
-        status.setCrossSlotRequests(statistics.values().stream()
-                .mapToLong(ofNode -> ofNode.crossSlotRequests().getOrDefault(name, 0L))
+        status.setCrossSlotRequests(loads.values().stream()
+                .mapToLong(load -> load.getCrossSlotRequestsOrDefault(name, 0))
                 .sum());
         status.setWithoutPrimary((int) own.stream()
                 .filter(partition -> partition.getState() == PartitionState.PARTITION_STATE_NO_PRIMARY)
@@ -72,42 +75,30 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
                 .build();
     }
 
-    NodeStatus node(Node node, Optional<NodeReport> reported) {
-        var status = NodeStatus.newBuilder().setNode(node.getId()).setState(node.getState());
+    /** The status that the node has reported, with its traffic and the counts of its replicas. */
+    NodeStatus node(Node node) {
+        var status = NodeStatus.newBuilder();
+        LoadReport load = loads.get(new NodeId(node.getId()));
+        if (load != null) {
+            status.mergeFrom(load.getStatus()).clearTables().setTraffic(traffic(List.of(load), this::isWanted));
+            load.getStatus().getTablesList().stream()
+                    .filter(table -> isWanted(table.getTable()))
+                    .forEach(table -> status.addTables(
+                            table.toBuilder().setTraffic(traffic(List.of(load), table.getTable()::equals))));
+        }
         var held = partitions.stream()
                 .flatMap(partition -> partition.getReplicasList().stream())
                 .filter(replica -> replica.getNode().equals(node.getId()))
                 .toList();
         var health = held.stream().map(Replica::getState).toList();
-        status.setPrimaries(count(held, Role.ROLE_PRIMARY))
+        return status.setNode(node.getId())
+                .setState(node.getState())
+                .setPrimaries(count(held, Role.ROLE_PRIMARY))
                 .setSecondaries(count(held, Role.ROLE_SECONDARY))
                 .setLearners(count(held, Role.ROLE_LEARNER))
                 .setReplicasDown(down(health))
-                .setMaxLag(maxLag(health));
-        reported.ifPresent(report -> status.setKeysReadPerSecond(report.readsPerSecond())
-                .setOperationsPerSecond(report.writesPerSecond())
-                .setStoreBytes(report.storeBytes())
-                .setJournalBytes(report.journalBytes())
-                .setUptimeMillis(report.uptimeMillis()));
-        var load = statistics.get(new NodeId(node.getId()));
-        if (load != null) {
-            put(status, load);
-        }
-        return status.setResponded(load != null && reported.isPresent()).build();
-    }
-
-    private void put(NodeStatus.Builder status, NodeStatistics load) {
-        status.setTraffic(traffic(List.of(load), this::isWanted))
-                .setDiskBytes(load.diskBytes())
-                .setDiskFreeBytes(load.diskFreeBytes())
-                .setRequestsInFlight(load.requestsInFlight());
-        load.storeBytes().keySet().stream()
-                .filter(this::isWanted)
-                .sorted()
-                .forEach(table -> status.addTables(TableStatus.newBuilder()
-                        .setTable(table)
-                        .setStoreBytes(load.storeBytes().get(table))
-                        .setTraffic(traffic(List.of(load), table::equals))));
+                .setMaxLag(maxLag(health))
+                .build();
     }
 
     private static int count(List<Replica> held, Role role) {
@@ -125,37 +116,37 @@ record InfoReport(String onlyTable, List<Partition> partitions, Map<NodeId, Node
     }
 
     /** Adds up the traffic of several nodes. The rates of each node are computed for its own window. */
-    private static Traffic traffic(Collection<NodeStatistics> statistics, Predicate<String> tables) {
-        var traffic = Traffic.newBuilder();
-        long[] reads = {};
-        long[] writes = {};
-        for (NodeStatistics ofNode : statistics) {
-            double perSecond = ofNode.windowNanos() == 0 ? 0 : 1e9 / ofNode.windowNanos();
-            for (TableTraffic of : ofNode.traffic()) {
-                if (!tables.test(of.table())) {
-                    continue;
-                }
-                reads = plus(reads, of.reads());
-                writes = plus(writes, of.writes());
-                traffic.setReadsPerSecond(traffic.getReadsPerSecond()
-                                + Arrays.stream(of.reads()).sum() * perSecond)
-                        .setWritesPerSecond(traffic.getWritesPerSecond()
-                                + Arrays.stream(of.writes()).sum() * perSecond)
-                        .setFailuresPerSecond(traffic.getFailuresPerSecond() + of.failures() * perSecond);
-            }
-        }
-        return traffic.setReadP50Millis(Latency.quantileMillis(reads, 0.5))
+    private static Traffic traffic(Collection<LoadReport> loads, Predicate<String> tables) {
+        List<TableTraffic> counted = loads.stream()
+                .flatMap(load -> Maps.filterKeys(load.getTrafficMap(), tables::test).values().stream())
+                .toList();
+        long[] reads = byBucket(counted, TableTraffic::getReadsList);
+        long[] writes = byBucket(counted, TableTraffic::getWritesList);
+        return Traffic.newBuilder()
+                .setReadsPerSecond(perSecond(counted, table -> sum(table.getReadsList())))
+                .setWritesPerSecond(perSecond(counted, table -> sum(table.getWritesList())))
+                .setFailuresPerSecond(perSecond(counted, TableTraffic::getFailures))
+                .setReadP50Millis(Latency.quantileMillis(reads, 0.5))
                 .setReadP99Millis(Latency.quantileMillis(reads, 0.99))
                 .setWriteP50Millis(Latency.quantileMillis(writes, 0.5))
                 .setWriteP99Millis(Latency.quantileMillis(writes, 0.99))
                 .build();
     }
 
-    private static long[] plus(long[] sums, long[] more) {
-        var all = Arrays.copyOf(sums, Math.max(sums.length, more.length));
-        for (int i = 0; i < more.length; i++) {
-            all[i] += more[i];
-        }
-        return all;
+    private static double perSecond(List<TableTraffic> counted, ToLongFunction<TableTraffic> count) {
+        return counted.stream()
+                .filter(table -> table.getWindowNanos() > 0)
+                .mapToDouble(table -> count.applyAsLong(table) * (1e9 / table.getWindowNanos()))
+                .sum();
+    }
+
+    private static long sum(List<Long> counts) {
+        return counts.stream().mapToLong(Long::longValue).sum();
+    }
+
+    private static long[] byBucket(List<TableTraffic> counted, Function<TableTraffic, List<Long>> counts) {
+        var sums = new long[Latency.CLASSES];
+        counted.stream().map(counts).forEach(more -> Arrays.setAll(sums, i -> sums[i] + more.get(i)));
+        return sums;
     }
 }

@@ -8,20 +8,20 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.v1.GetInfoRequest;
 import io.aitta.proto.v1.GetInfoResponse;
 import io.aitta.proto.v1.GetSlowLogRequest;
 import io.aitta.proto.v1.GetSlowLogResponse;
 import io.aitta.proto.v1.HotKey;
 import io.aitta.proto.v1.Node;
-import io.aitta.proto.v1.WriteStages;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.reconciler.PartitionUsage;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
@@ -34,17 +34,21 @@ import java.util.concurrent.CompletionStage;
 record InfoService(TopologyView view, TopologySource messages, LiveStateCollector live, Duration slowThreshold) {
     private static final int DEFAULT_SLOW_LIMIT = 100;
 
+    /** This many slow requests fit into a message between nodes. */
+    private static final int MAX_SLOW = 1_000;
+
     CompletionStage<GetInfoResponse> getInfo(GetInfoRequest request, Call call) {
         checkNames(request.getTable(), request.getNode());
-        long deadlineNanos = call.deadlineNanos();
         Topology topology = view.current();
         var nodes = nodes(request.getNode());
-        var statistics = live.ask(ids(nodes), deadlineNanos, live.agents()::statistics);
+        List<PartitionInfo> wanted =
+                request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
+        var query = NodeQuery.newBuilder().setLoad(true).build();
         // Ask every node, because only the primary knows the lag of its secondaries.
-        return live.ofAll(ids(nodes("")), deadlineNanos).thenCombine(statistics, (reports, load) -> {
-            List<PartitionInfo> wanted =
-                    request.getTable().isEmpty() ? topology.partitions() : topology.partitionsOf(request.getTable());
-            var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), load);
+        return live.ofNodes(ids(nodes("")), query, wanted, call.deadlineNanos()).thenApply(reports -> {
+            var loads = new HashMap<NodeId, LoadReport>();
+            ids(nodes).forEach(node -> reports.node(node).ifPresent(own -> loads.put(node, own.getLoad())));
+            var report = new InfoReport(request.getTable(), LivePartition.all(topology, wanted, reports), loads);
             var response = GetInfoResponse.newBuilder()
                     .setEpoch(topology.epoch().value())
                     .setWallTimeMillis(System.currentTimeMillis())
@@ -58,7 +62,7 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                     .filter(table ->
                             request.getTable().isEmpty() || request.getTable().equals(table.getName()))
                     .forEach(table -> response.addTables(report.table(table)));
-            nodes.forEach(node -> response.addNodes(report.node(node, reports.node(new NodeId(node.getId())))));
+            nodes.forEach(node -> response.addNodes(report.node(node)));
             return response.build();
         });
     }
@@ -87,59 +91,35 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
 
     CompletionStage<GetSlowLogResponse> getSlowLog(GetSlowLogRequest request, Call call) {
         checkNames(request.getTable(), request.getNode());
-        if (Integer.compareUnsigned(request.getLimit(), NodeAgents.MAX_SLOW) > 0) {
+        if (Integer.compareUnsigned(request.getLimit(), MAX_SLOW) > 0) {
             throw AdminValidator.badOption(
                     "limit",
                     Integer.toUnsignedString(request.getLimit()) + " slow requests are more than the maximum, "
-                            + NodeAgents.MAX_SLOW);
+                            + MAX_SLOW);
         }
         int most = request.getLimit() == 0 ? DEFAULT_SLOW_LIMIT : request.getLimit();
         var nodes = ids(nodes(request.getNode()));
-        var asked = live.ask(nodes, call.deadlineNanos(), (node, limit) -> live.agents()
-                .slow(node, request.getTable(), most, limit));
-        return asked.thenCombine(live.usage(nodes, call.deadlineNanos()), (responses, usage) -> {
-            var all = new ArrayList<io.aitta.proto.v1.SlowRequest>();
-            responses.forEach((node, requests) -> requests.forEach(slow -> all.add(encoded(node, slow))));
-            var response = GetSlowLogResponse.newBuilder().setThresholdMillis(millis(slowThreshold.toNanos()));
-            all.stream()
-                    .sorted(Comparator.comparingLong(io.aitta.proto.v1.SlowRequest::getWallTimeMillis)
-                            .reversed())
+        var query = NodeQuery.newBuilder()
+                .setSlowLog(request.toBuilder().setLimit(most))
+                .build();
+        return live.ofNodes(nodes, query, List.of(), call.deadlineNanos()).thenApply(reports -> {
+            var response =
+                    GetSlowLogResponse.newBuilder().setThresholdMillis(SlowRequest.millis(slowThreshold.toNanos()));
+            reports.nodes().values().stream()
+                    .flatMap(report -> report.getSlowRequestsList().stream())
+                    .sorted(Comparator.comparingLong(slow -> -slow.getWallTimeMillis()))
                     .limit(most)
                     .forEach(response::addRequests);
-            new TreeMap<>(usage.partitions()).forEach((id, partition) -> partition
+            new TreeMap<>(reports.usage().partitions()).forEach((id, partition) -> partition
                     .hot()
                     .filter(hot ->
                             request.getTable().isEmpty() || request.getTable().equals(id.table()))
                     .ifPresent(hot -> response.addHotKeys(encoded(id, hot))));
             nodes.stream()
-                    .filter(node -> !responses.containsKey(node))
+                    .filter(node -> reports.node(node).isEmpty())
                     .forEach(node -> response.addSilentNodes(node.value()));
             return response.build();
         });
-    }
-
-    private static io.aitta.proto.v1.SlowRequest encoded(NodeId node, SlowRequest slow) {
-        var message = io.aitta.proto.v1.SlowRequest.newBuilder()
-                .setWallTimeMillis(slow.wallMillis())
-                .setNode(node.value())
-                .setOperation(slow.operation())
-                .setTable(slow.table())
-                .setKey(slow.key())
-                .setMillis(millis(slow.nanos()))
-                .setOutcome(slow.outcome())
-                .setRequestId(slow.requestId())
-                .setTraceId(slow.traceId());
-        if (slow.partition() >= 0) {
-            message.setPartition(slow.partition());
-        }
-        if (slow.stages() != null) {
-            message.setStages(WriteStages.newBuilder()
-                    .setQueueMillis(millis(slow.stages().queueNanos()))
-                    .setJournalMillis(millis(slow.stages().journalNanos()))
-                    .setReplicationMillis(millis(slow.stages().replicationNanos()))
-                    .setApplyMillis(millis(slow.stages().applyNanos())));
-        }
-        return message.build();
     }
 
     private static HotKey.Builder encoded(PartitionId id, PartitionUsage.HotSlot hot) {
@@ -149,9 +129,5 @@ record InfoService(TopologyView view, TopologySource messages, LiveStateCollecto
                 .setSlot(hot.slot())
                 .setKey(TextSanitizer.escaped(hot.key()))
                 .setPercent(hot.percent());
-    }
-
-    private static double millis(long nanos) {
-        return Math.round(nanos / 1e3) / 1e3;
     }
 }

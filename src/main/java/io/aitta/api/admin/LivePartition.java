@@ -1,12 +1,12 @@
 package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.GroupStatus;
 import io.aitta.topology.PartitionInfo;
 import io.aitta.topology.ReplicaInfo;
@@ -55,8 +55,8 @@ final class LivePartition {
                 && isMostlyUnseen(info, reports)) {
             message.setState(PartitionState.PARTITION_STATE_UNSPECIFIED);
         }
-        primary.ifPresent(there ->
-                message.setTerm(Math.max(plain.getTerm(), there.report().term())));
+        primary.ifPresent(there -> message.setTerm(
+                Math.max(plain.getTerm(), there.report().getState().getTerm())));
         for (Replica.Builder replica : message.getReplicasBuilderList()) {
             var node = new NodeId(replica.getNode());
             replica.setState(state(reports.replica(info.id(), node), primary));
@@ -65,9 +65,9 @@ final class LivePartition {
                             .get(node)))) {
                 replica.getStateBuilder().setReceivingSnapshot(true);
             }
-            if (primary.isPresent() && replica.getRole() != io.aitta.proto.v1.Role.ROLE_LEARNER) {
+            if (primary.isPresent() && replica.getRole() != Role.ROLE_LEARNER) {
                 boolean leads = primary.get().node().equals(node);
-                replica.setRole(leads ? io.aitta.proto.v1.Role.ROLE_PRIMARY : io.aitta.proto.v1.Role.ROLE_SECONDARY);
+                replica.setRole(leads ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY);
             }
         }
         return message.build();
@@ -88,7 +88,8 @@ final class LivePartition {
     private static boolean lacksSnapshot(
             ReplicaState state, Optional<Leader> primary, Optional<GroupStatus.Peer> byPrimary) {
         boolean isEmpty = state.getLogIndex() == 0
-                && primary.filter(there -> there.report().lastIndex() > 0).isPresent();
+                && primary.filter(there -> there.report().getState().getLogIndex() > 0)
+                        .isPresent();
         return state.getKnown()
                 && !state.getFailed()
                 && (isEmpty || byPrimary.filter(GroupStatus.Peer::needsSnapshot).isPresent());
@@ -113,10 +114,11 @@ final class LivePartition {
                 .map(ReplicaInfo::node)
                 .flatMap(node -> reports
                         .replica(info.id(), node)
-                        .filter(report -> !report.failed() && report.role() == Role.PRIMARY)
+                        .filter(report -> report.getRole() == Role.ROLE_PRIMARY)
                         .map(report -> new Leader(node, report))
                         .stream())
-                .max(Comparator.comparingLong(leader -> leader.report().term()));
+                .max(Comparator.comparingLong(
+                        leader -> leader.report().getState().getTerm()));
     }
 
     private static PartitionState state(
@@ -126,9 +128,9 @@ final class LivePartition {
                 return PartitionState.PARTITION_STATE_NO_PRIMARY;
             }
             var report = primary.get().report();
-            return report.transferring()
+            return report.getTransferring()
                     ? PartitionState.PARTITION_STATE_STUCK
-                    : report.slowedDown()
+                    : report.getSlowedDown()
                             ? PartitionState.PARTITION_STATE_SLOWDOWN
                             : PartitionState.PARTITION_STATE_ACTIVE;
         }
@@ -147,17 +149,9 @@ final class LivePartition {
         if (reported.isEmpty()) {
             return ReplicaState.getDefaultInstance();
         }
-        var report = reported.get();
-        return ReplicaState.newBuilder()
-                .setKnown(true)
-                .setFailed(report.failed())
-                .setTerm(report.term())
-                .setLogIndex(report.lastIndex())
-                .setAppliedIndex(report.appliedIndex())
-                .setLag(primary.map(there -> Math.max(0, there.report().lastIndex() - report.lastIndex()))
-                        .orElse(0L))
-                .setReceivingSnapshot(report.snapshotBytes() > 0)
-                .setRestored(report.role() == Role.DISK_RESTORED)
-                .build();
+        var state = reported.get().getState();
+        long last =
+                primary.map(there -> there.report().getState().getLogIndex()).orElse(0L);
+        return state.toBuilder().setLag(Math.max(0, last - state.getLogIndex())).build();
     }
 }

@@ -1,23 +1,25 @@
 package io.aitta.api.admin;
 
+import com.google.common.collect.ArrayListMultimap;
+import com.google.common.collect.Multimap;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.ClusterHealth;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
+import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.partition.agent.UsageMeter;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.Migration;
 import io.aitta.topology.Move;
 import io.aitta.topology.PartitionInfo;
-import io.aitta.topology.ReplicaInfo;
 import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.DiskCapacity;
 import io.aitta.topology.reconciler.ClusterUsage;
 import io.aitta.topology.reconciler.PartitionReport;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -25,68 +27,44 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BiFunction;
+import java.util.function.BinaryOperator;
 import java.util.function.Predicate;
 
 /**
- * Asks the nodes for the current state of their replicas, all at the same time. Nodes that do not respond in time are
- * omitted. Thread-safe.
+ * Asks the nodes for their current state, all at the same time. Nodes that are down are not asked, and those that do
+ * not respond in time are omitted. Thread-safe.
  */
-record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
+record LiveStateCollector(NodeAgentClient agents, ClusterHealth health) {
     /** A node that does not respond within this time is omitted, even if the deadline is later. */
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
-    /** The reports of the nodes that responded. */
-    static final class Reports {
-        private final Map<NodeId, NodeReport> nodes;
-        private final Map<NodeId, Map<PartitionId, ReplicaReport>> replicas = new HashMap<>();
-        private final Map<PartitionId, PartitionReport> primaries = new HashMap<>();
-        private final Set<NodeId> up;
-        private final ClusterUsage usage;
-        private final Predicate<NodeId> isConnected;
-
-        private Reports(
-                Map<NodeId, NodeReport> nodes,
-                Collection<List<PartitionReport>> groups,
-                ClusterUsage usage,
-                ClusterHealth health) {
-            this.usage = usage;
-            this.nodes = Map.copyOf(nodes);
-            this.up = Set.copyOf(health.up());
-            this.isConnected = health::isConnected;
-            nodes.forEach((node, report) -> {
-                var held = new HashMap<PartitionId, ReplicaReport>();
-                report.replicas().forEach(replica -> held.put(replica.partition(), replica));
-                replicas.put(node, held);
-            });
-            groups.stream()
-                    .flatMap(List::stream)
-                    .forEach(report -> primaries.merge(
-                            report.partition(),
-                            report,
-                            (first, other) -> first.term().isNewerThan(other.term()) ? first : other));
-        }
-
-        ClusterUsage usage() {
-            return usage;
-        }
-
-        /** The report of a node; empty if it did not respond. */
+    /**
+     * The reports of the nodes that responded.
+     *
+     * @param groups the reports of the primaries on their groups, if they were requested
+     * @param up the nodes that are up in this node's view
+     */
+    record Reports(
+            Map<NodeId, NodeReport> nodes,
+            Map<PartitionId, PartitionReport> groups,
+            ClusterUsage usage,
+            Set<NodeId> up,
+            Predicate<NodeId> isConnected) {
+        /** Empty if the node did not respond. */
         Optional<NodeReport> node(NodeId node) {
             return Optional.ofNullable(nodes.get(node));
         }
 
         /** Empty if the node did not respond, or has no such replica. */
         Optional<ReplicaReport> replica(PartitionId partition, NodeId node) {
-            return Optional.ofNullable(replicas.getOrDefault(node, Map.of()).get(partition));
+            return node(node).map(report -> report.getReplicasMap().get(partition.toString()));
         }
 
-        /** The primary's report on its group; empty if no primary has responded, or if {@link #ofAll} was used. */
+        /** Empty if no primary has responded. */
         Optional<PartitionReport> group(PartitionId partition) {
-            return Optional.ofNullable(primaries.get(partition));
+            return Optional.ofNullable(groups.get(partition));
         }
 
-        /** Whether a node is up in this node's view. */
         boolean isUp(NodeId node) {
             return up.contains(node);
         }
@@ -102,59 +80,64 @@ record LiveStateCollector(NodeAgents agents, ClusterHealth health) {
 
     /** Asks for the state of each replica of these partitions, and for the primaries' reports on their groups. */
     CompletionStage<Reports> ofGroups(Collection<PartitionInfo> partitions, long deadlineNanos) {
-        var wanted = new HashMap<NodeId, List<PartitionId>>();
-        for (PartitionInfo partition : partitions) {
-            for (ReplicaInfo replica : partition.replicas()) {
-                wanted.computeIfAbsent(replica.node(), node -> new ArrayList<>())
-                        .add(partition.id());
-            }
-        }
-        wanted.keySet().removeIf(this::isDown);
-        var described =
-                ask(wanted.keySet(), deadlineNanos, (node, limit) -> agents.describe(node, wanted.get(node), limit));
-        var reported = this.<List<PartitionReport>>ask(
-                wanted.keySet(), deadlineNanos, (node, limit) -> agents.reports(node, wanted.get(node), limit)
-                        .thenApply(Optional::of));
-        return usage(wanted.keySet(), deadlineNanos)
-                .thenCompose(usage -> described.thenCombine(
-                        reported, (nodes, groups) -> new Reports(nodes, groups.values(), usage, health)));
+        return ofGroups(byNode(partitions).keySet(), partitions, deadlineNanos);
     }
 
-    /** Asks these nodes for the state of all their replicas, except those that are down. */
-    CompletionStage<Reports> ofAll(Collection<NodeId> nodes, long deadlineNanos) {
-        var present = nodes.stream().filter(node -> !isDown(node)).toList();
-        return ask(present, deadlineNanos, (node, limit) -> agents.describe(node, List.of(), limit))
-                .thenCombine(
-                        usage(present, deadlineNanos),
-                        (described, usage) -> new Reports(described, List.of(), usage, health));
+    /** @param nodes those that are asked, even if they hold none of the partitions */
+    CompletionStage<Reports> ofGroups(
+            Collection<NodeId> nodes, Collection<PartitionInfo> partitions, long deadlineNanos) {
+        var held = byNode(partitions);
+        var groups = new ConcurrentHashMap<PartitionId, PartitionReport>();
+        var newer = BinaryOperator.maxBy(Comparator.comparing(PartitionReport::term));
+        var asked = present(nodes).stream()
+                .map(node -> agents.reports(node, held.get(node), limit(deadlineNanos))
+                        .thenAccept(led -> led.forEach(group -> groups.merge(group.partition(), group, newer)))
+                        .toCompletableFuture())
+                .toArray(CompletableFuture[]::new);
+        return statuses(nodes, held, NodeQuery.getDefaultInstance(), deadlineNanos)
+                .thenCombine(CompletableFuture.allOf(asked), (reported, all) -> reports(reported, groups));
+    }
+
+    /** Asks these nodes for the parts of {@code query}, their usage, and their replicas of these partitions. */
+    CompletionStage<Reports> ofNodes(
+            Collection<NodeId> nodes, NodeQuery query, Collection<PartitionInfo> partitions, long deadlineNanos) {
+        return statuses(nodes, byNode(partitions), query, deadlineNanos)
+                .thenApply(reported -> reports(reported, Map.of()));
+    }
+
+    private CompletionStage<Map<NodeId, NodeReport>> statuses(
+            Collection<NodeId> nodes, Multimap<NodeId, PartitionId> held, NodeQuery query, long deadlineNanos) {
+        return agents.statuses(
+                present(nodes),
+                node -> NodeAgentClient.replicasOf(held.get(node))
+                        .mergeFrom(query)
+                        .setUsage(true)
+                        .build(),
+                limit(deadlineNanos));
+    }
+
+    private Reports reports(Map<NodeId, NodeReport> nodes, Map<PartitionId, PartitionReport> groups) {
+        return new Reports(nodes, groups, UsageMeter.combined(nodes), Set.copyOf(health.up()), health::isConnected);
+    }
+
+    private static Multimap<NodeId, PartitionId> byNode(Collection<PartitionInfo> partitions) {
+        Multimap<NodeId, PartitionId> held = ArrayListMultimap.create();
+        partitions.forEach(
+                partition -> partition.replicas().forEach(replica -> held.put(replica.node(), partition.id())));
+        return held;
+    }
+
+    private List<NodeId> present(Collection<NodeId> nodes) {
+        return nodes.stream().filter(node -> !isDown(node)).toList();
     }
 
     boolean isDown(NodeId node) {
         return health.of(node) == ClusterHealth.NodeState.DOWN;
     }
 
-    /** Asks all these nodes at the same time. The result has the responses that arrive in time. */
-    <T> CompletionStage<Map<NodeId, T>> ask(
-            Collection<NodeId> nodes,
-            long deadlineNanos,
-            BiFunction<NodeId, Duration, CompletionStage<Optional<T>>> request) {
-        var limit = limit(deadlineNanos);
-        var responses = new ConcurrentHashMap<NodeId, T>();
-        var asked = nodes.stream()
-                .map(node -> request.apply(node, limit)
-                        .thenAccept(response -> response.ifPresent(given -> responses.put(node, given)))
-                        .toCompletableFuture())
-                .toArray(CompletableFuture[]::new);
-        return CompletableFuture.allOf(asked).thenApply(all -> responses);
-    }
-
     /** Nodes that do not respond in time are not listed in the result. */
     CompletionStage<DiskCapacity> diskCapacity(long deadlineNanos) {
-        return usage(health.up(), deadlineNanos).thenApply(ClusterUsage::disks);
-    }
-
-    CompletionStage<ClusterUsage> usage(Collection<NodeId> nodes, long deadlineNanos) {
-        return agents.usage(nodes, limit(deadlineNanos));
+        return agents.usage(health.up(), limit(deadlineNanos)).thenApply(ClusterUsage::disks);
     }
 
     private static Duration limit(long deadlineNanos) {

@@ -2,7 +2,7 @@ package io.aitta.api.admin;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.Migration;
 import io.aitta.proto.v1.MigrationPhase;
 import io.aitta.raft.GroupStatus;
@@ -53,8 +53,8 @@ final class MigrationEncoder {
                 .setPhase(phase)
                 .setPercent(percent(move, phase, report, target))
                 .setMessage(message(phase, move, report, target));
-        target.ifPresent(
-                replica -> message.setReceivedBytes(replica.receivedBytes()).setSnapshotBytes(replica.snapshotBytes()));
+        target.ifPresent(replica ->
+                message.setReceivedBytes(replica.getReceivedBytes()).setSnapshotBytes(replica.getSnapshotBytes()));
         peer(move, report).ifPresent(peer -> message.setLag(lag(report.get(), peer)));
         return message.build();
     }
@@ -97,7 +97,7 @@ final class MigrationEncoder {
             return MigrationPhase.MIGRATION_PHASE_WAITING;
         }
         boolean needsSnapshot = peer.needsSnapshot()
-                || target.filter(replica -> replica.snapshotBytes() > 0).isPresent();
+                || target.filter(replica -> replica.getSnapshotBytes() > 0).isPresent();
         if (needsSnapshot) {
             return MigrationPhase.MIGRATION_PHASE_SNAPSHOT;
         }
@@ -110,9 +110,10 @@ final class MigrationEncoder {
             Move move, MigrationPhase phase, Optional<PartitionReport> report, Optional<ReplicaReport> target) {
         return switch (phase) {
             case MIGRATION_PHASE_SNAPSHOT ->
-                target.filter(replica -> replica.snapshotBytes() > 0)
-                        .map(replica -> (int) (Math.min(1.0, (double) replica.receivedBytes() / replica.snapshotBytes())
-                                * SNAPSHOT_PERCENT))
+                target.filter(replica -> replica.getSnapshotBytes() > 0)
+                        .map(replica ->
+                                (int) (Math.min(1.0, (double) replica.getReceivedBytes() / replica.getSnapshotBytes())
+                                        * SNAPSHOT_PERCENT))
                         .orElse(0);
             case MIGRATION_PHASE_CATCHING_UP, MIGRATION_PHASE_SLOWING_DOWN ->
                 peer(move, report).map(peer -> caughtUp(report.get(), peer)).orElse(0);
@@ -151,7 +152,7 @@ final class MigrationEncoder {
             return "waiting for another membership change of the partition";
         }
         if (phase == MigrationPhase.MIGRATION_PHASE_SNAPSHOT
-                && target.filter(replica -> replica.snapshotBytes() == 0).isPresent()) {
+                && target.filter(replica -> replica.getSnapshotBytes() == 0).isPresent()) {
             return "the snapshot transfer has not started: node " + move.to().get()
                     + " fetches its maximum number of snapshots, or its log has an error";
         }

@@ -5,7 +5,8 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.RemovedNodeRecord;
 import io.aitta.proto.v1.ChangeResponse;
 import io.aitta.proto.v1.DescribeNodeRequest;
@@ -16,6 +17,7 @@ import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeLoad;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
@@ -91,7 +93,8 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
         var message =
                 DescribeNodeResponse.newBuilder().setEpoch(topology.epoch().value());
         long deadlineNanos = call.deadlineNanos();
-        var described = live.ofAll(List.of(node), deadlineNanos);
+        var query = NodeQuery.newBuilder().setLoad(true).build();
+        var described = live.ofNodes(List.of(node), query, topology.partitionsOn(node), deadlineNanos);
         return live.migrations(
                         topology,
                         move -> move.to().filter(node::equals).isPresent()
@@ -99,7 +102,7 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                         deadlineNanos)
                 .thenCombine(described, (moves, reports) -> {
                     var itself = known.toBuilder();
-                    reports.node(node).ifPresent(report -> itself.setLoad(load(report)));
+                    reports.node(node).ifPresent(report -> itself.setLoad(load(report.getLoad())));
                     message.setNode(itself).addAllMigrations(moves);
                     UnmovableReplicas.on(topology, node, live.health().up())
                             .forEach(some -> message.addStranded(some.sentence()));
@@ -108,16 +111,15 @@ record NodeService(AdminCommandSender commands, TopologyView view, TopologySourc
                 });
     }
 
-    private static NodeLoad load(NodeReport report) {
+    private static NodeLoad load(LoadReport load) {
+        NodeStatus status = load.getStatus();
         return NodeLoad.newBuilder()
-                .setStoreBytes(report.storeBytes())
-                .setJournalBytes(report.journalBytes())
-                .setWritesPerSecond(report.writesPerSecond())
-                .setReadsPerSecond(report.readsPerSecond())
-                .setUptimeMillis(report.uptimeMillis())
-                .addAllPrimaryTransferMillis(report.primaryTransfers().stream()
-                        .map(nanos -> nanos / 1e6)
-                        .toList())
+                .setStoreBytes(status.getStoreBytes())
+                .setJournalBytes(status.getJournalBytes())
+                .setWritesPerSecond(status.getOperationsPerSecond())
+                .setReadsPerSecond(status.getKeysReadPerSecond())
+                .setUptimeMillis(status.getUptimeMillis())
+                .addAllPrimaryTransferMillis(load.getPrimaryTransferMillisList())
                 .build();
     }
 

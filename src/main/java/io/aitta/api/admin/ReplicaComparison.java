@@ -6,8 +6,7 @@ import io.aitta.api.TopologySource;
 import io.aitta.common.NodeId;
 import io.aitta.kv.KeySpan;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.Digest;
+import io.aitta.partition.agent.Digest;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
@@ -89,7 +88,7 @@ record ReplicaComparison(
                 .thenCompose(begun -> partitions
                         .write(
                                 partition.id(),
-                                NodeAgents.marker(comparison),
+                                Digest.marker(comparison),
                                 Acknowledgement.QUORUM,
                                 System.nanoTime() + left(deadlineNanos) / 2)
                         .thenCompose(response -> response instanceof Rejection rejected

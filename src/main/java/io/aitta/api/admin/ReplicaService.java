@@ -7,8 +7,7 @@ import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.CancelMigrationRequest;
 import io.aitta.proto.v1.ChangeResponse;
@@ -28,6 +27,7 @@ import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RebalanceResponse;
 import io.aitta.proto.v1.RecoverPartitionRequest;
 import io.aitta.proto.v1.RemoveReplicaRequest;
+import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.proto.v1.TransferPrimaryResponse;
 import io.aitta.topology.AdminCommand;
@@ -359,7 +359,7 @@ record ReplicaService(
         });
         for (NodeId voter : partition.voters()) {
             boolean isPrimary = reports.replica(partition.id(), voter)
-                    .filter(report -> report.role() == NodeAgents.Role.PRIMARY)
+                    .filter(report -> report.getRole() == Role.ROLE_PRIMARY)
                     .isPresent();
             if (reports.isSilent(voter)
                     || isPrimary && reports.group(partition.id()).isEmpty()) {
@@ -400,7 +400,8 @@ record ReplicaService(
 
     /** False if the replica has failed, or still waits for its first snapshot. */
     private static boolean hasData(ReplicaReport report) {
-        return !report.failed() && (report.lastIndex() > 0 || report.role() != NodeAgents.Role.LEARNER);
+        return !report.getState().getFailed()
+                && (report.getState().getLogIndex() > 0 || report.getRole() != Role.ROLE_LEARNER);
     }
 
     /**
@@ -412,16 +413,18 @@ record ReplicaService(
      */
     private static Optional<NodeId> bestSurvivor(PartitionInfo partition, LiveStateCollector.Reports reports) {
         Comparator<Map.Entry<ReplicaInfo, ReplicaReport>> byLog =
-                Comparator.comparingLong(survivor -> survivor.getValue().lastTerm());
+                Comparator.comparingLong(survivor -> survivor.getValue().getLastTerm());
         return partition.replicas().stream()
                 .flatMap(replica -> reports
                         .replica(partition.id(), replica.node())
                         .filter(ReplicaService::hasData)
                         .map(report -> Map.entry(replica, report))
                         .stream())
-                .max(byLog.thenComparingLong(survivor -> survivor.getValue().lastIndex())
+                .max(byLog.thenComparingLong(
+                                survivor -> survivor.getValue().getState().getLogIndex())
                         .thenComparing(survivor -> survivor.getKey().role() == ReplicaInfo.Role.VOTER)
-                        .thenComparingLong(survivor -> survivor.getValue().term()))
+                        .thenComparingLong(
+                                survivor -> survivor.getValue().getState().getTerm()))
                 .map(survivor -> survivor.getKey().node());
     }
 }

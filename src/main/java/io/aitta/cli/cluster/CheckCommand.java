@@ -65,8 +65,7 @@ final class CheckCommand extends CliCommand {
         CheckClusterResponse check = MajorityView.fetch(
                 this,
                 admin -> admin.checkCluster(CheckClusterRequest.getDefaultInstance()),
-                report -> report.getFindingsList().stream()
-                        .anyMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_MINORITY));
+                CheckCommand::isFromMinority);
         boolean isHealthy = check.getVerdict() == CheckVerdict.CHECK_VERDICT_HEALTHY;
         if (!deep) {
             print(check, CheckCommand::text);
@@ -80,6 +79,10 @@ final class CheckCommand extends CliCommand {
         List<Comparison> compared = compareAll();
         print(() -> deepText(compared), () -> Json.of(check).set("deep", deepJson(compared)));
         return isHealthy && compared.stream().allMatch(Comparison::isEqual) ? ExitStatus.DONE : ExitStatus.NOT_FOUND;
+    }
+
+    static boolean isFromMinority(CheckClusterResponse check) {
+        return check.getFindingsList().stream().anyMatch(finding -> finding.getKind() == CheckKind.CHECK_KIND_MINORITY);
     }
 
     /** The result of comparing the replicas of one partition. */

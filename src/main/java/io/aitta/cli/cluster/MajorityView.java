@@ -24,9 +24,9 @@ final class MajorityView {
 
     private MajorityView() {}
 
-    /** Fetches a report that needs a single call, bounded by --timeout. */
+    /** Fetches a report with calls that are bounded by --timeout. */
     static <R> R fetch(CliCommand command, Function<AdminBlockingStub, R> request, Predicate<R> isFromMinority) {
-        return fetch(command, command.settings()::timeout, admin -> request.apply(admin.get()), isFromMinority);
+        return fetch(command, command.settings()::timeout, request, isFromMinority);
     }
 
     /**
@@ -34,14 +34,13 @@ final class MajorityView {
      * none has a better one.
      *
      * @param timeout of the next call
-     * @param request receives a new stub for each call
      */
     static <R> R fetch(
             CliCommand command,
             Supplier<Duration> timeout,
-            Function<Supplier<AdminBlockingStub>, R> request,
+            Function<AdminBlockingStub, R> request,
             Predicate<R> isFromMinority) {
-        R first = request.apply(() -> Clients.admin(command.client(), timeout.get()));
+        R first = request.apply(Clients.admin(command.client(), timeout.get()));
         List<Endpoint> endpoints = command.settings().parsedEndpoints();
         if (!isFromMinority.test(first) || endpoints.size() == 1) {
             return first;
@@ -49,7 +48,7 @@ final class MajorityView {
         return endpoints.stream()
                 .map(command::client)
                 .filter(client -> reachesMajority(client, Collections.min(List.of(PROBE_TIMEOUT, timeout.get()))))
-                .map(client -> request.apply(() -> Clients.admin(client, timeout.get())))
+                .map(client -> request.apply(Clients.admin(client, timeout.get())))
                 .filter(isFromMinority.negate())
                 .findFirst()
                 .orElse(first);

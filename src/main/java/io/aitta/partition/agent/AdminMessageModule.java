@@ -11,7 +11,9 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.UnsafeByteOperations;
+import io.aitta.proto.record.v1.NodeQuery;
 import io.aitta.proto.record.v1.NodeRecord;
+import io.aitta.proto.record.v1.NodeReport;
 import io.aitta.proto.v1.TableOptions;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.reconciler.ReplicaCommand;
@@ -37,6 +39,8 @@ public final class AdminMessageModule extends SimpleModule {
     public AdminMessageModule() {
         addBytes(ByteString.class, ByteString::toByteArray, UnsafeByteOperations::unsafeWrap);
         addBytes(TableOptions.class, MessageLite::toByteArray, TableOptions::parseFrom);
+        addBytes(NodeQuery.class, MessageLite::toByteArray, NodeQuery::parseFrom);
+        addBytes(NodeReport.class, MessageLite::toByteArray, NodeReport::parseFrom);
         addBytes(
                 NodeInfo.class,
                 node -> node.record().toByteArray(),

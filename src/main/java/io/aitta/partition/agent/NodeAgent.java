@@ -5,18 +5,17 @@ import io.aitta.common.PartitionId;
 import io.aitta.common.round.RoundExecutor;
 import io.aitta.config.CborMessage;
 import io.aitta.metrics.Metrics;
-import io.aitta.metrics.NodeStatistics;
-import io.aitta.metrics.NodeStatistics.ResourceUsage;
-import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.TrafficWindow;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.partition.replica.Declined;
-import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.ReplicaContext;
 import io.aitta.partition.replica.SnapshotLimits;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.ReplicaReport;
+import io.aitta.proto.v1.NodeVitals;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.Binlogs;
 import io.aitta.storage.rocksdb.DiskMonitor.Disk;
@@ -32,12 +31,13 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.DispatcherSelector;
@@ -46,10 +46,12 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Reports on this node and its replicas, and forwards commands to replicas. Other nodes reach it through
- * {@link NodeAgents}. The number of partitions in one request is limited, so that every response fits into one message
+ * {@link NodeAgentClient}. The number of partitions in one request is limited, so that every response fits into one message
  * between nodes. A replica that does not respond within the caller's timeout is omitted.
  */
 public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
@@ -62,6 +64,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      */
     static final int MAX_PER_MESSAGE = 500;
 
+    private static final Logger LOG = LoggerFactory.getLogger(NodeAgent.class);
     private static final Duration SAMPLE = Duration.ofSeconds(1);
 
     public sealed interface Command {}
@@ -78,42 +81,16 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
     /** The commands that were not started. */
     record Performed(List<Declined> declined) implements CborMessage {}
 
-    /**
-     * @param partitions the partitions to describe; empty means all
-     * @param after the last replica of the previous response; null to start with the first one
-     */
-    record Describe(List<PartitionId> partitions, PartitionId after, ActorRef<Described> replyTo)
-            implements Command, CborMessage {}
+    record GetStatus(NodeQuery query, ActorRef<Reported> replyTo) implements Command, CborMessage {}
 
-    /** @param more whether more replicas follow */
-    record Described(NodeReport report, boolean more) implements CborMessage {}
-
-    record GetVitals(ActorRef<VitalSigns> replyTo) implements Command, CborMessage {}
-
-    record VitalSigns(long epoch, long wallMillis, List<Disk> disks, List<NodeAgents.ExpiryLag> expiryLags)
-            implements CborMessage {}
-
-    record GetUsage(ActorRef<NodeAgents.Usage> replyTo) implements Command, CborMessage {}
-
-    record GetStatistics(ActorRef<Statistics> replyTo) implements Command, CborMessage {}
-
-    record Statistics(NodeStatistics statistics) implements CborMessage {}
-
-    /** @param table empty: all tables */
-    record GetSlowRequests(String table, int most, ActorRef<SlowRequests> replyTo) implements Command, CborMessage {}
-
-    record SlowRequests(List<SlowRequest> requests) implements CborMessage {}
+    record Reported(NodeReport report) implements CborMessage {}
 
     /**
      * @param begin whether to start the comparison if it does not exist
      * @param limitMillis how long the caller waits
      */
     record GetDigest(
-            PartitionId partition,
-            String comparison,
-            boolean begin,
-            long limitMillis,
-            ActorRef<NodeAgents.Digest> replyTo)
+            PartitionId partition, String comparison, boolean begin, long limitMillis, ActorRef<Digest> replyTo)
             implements Command, ReplicaDigester.Command, CborMessage {}
 
     private enum Sample implements Command {
@@ -126,7 +103,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
      * @param topology the newest topology that this node knows; never older than one returned before
      * @param disks {@link io.aitta.storage.rocksdb.DiskMonitor#disks}
      * @param bytesAboveReserve {@link io.aitta.storage.rocksdb.DiskMonitor#bytesAboveReserve}
-     * @param holdings supplies the statistics that are read from the node's state; may block briefly on the disk
+     * @param holdings supplies the part of the load that is read from the node's state; may block briefly on the disk
      */
     public record Parts(
             NodeId self,
@@ -138,7 +115,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
             Supplier<List<Disk>> disks,
             LongSupplier bytesAboveReserve,
             Metrics metrics,
-            Supplier<ResourceUsage> holdings) {}
+            Supplier<LoadReport> holdings) {}
 
     private final Parts node;
     private final NodeId self;
@@ -172,11 +149,7 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return newReceiveBuilder()
                 .onMessage(GetReports.class, this::onReports)
                 .onMessage(PerformCommands.class, this::onPerform)
-                .onMessage(Describe.class, this::onDescribe)
-                .onMessage(GetVitals.class, this::onVitals)
-                .onMessage(GetUsage.class, this::onUsage)
-                .onMessage(GetStatistics.class, this::onStatistics)
-                .onMessage(GetSlowRequests.class, this::onSlow)
+                .onMessage(GetStatus.class, this::onStatus)
                 .onMessage(GetDigest.class, this::onDigest)
                 .onMessage(Sample.class, sample -> onSample())
                 .build();
@@ -247,127 +220,130 @@ public final class NodeAgent extends AbstractBehavior<NodeAgent.Command> {
         return replica.perform(command);
     }
 
-    // ---- descriptions -------------------------------------------------------------------------------------------
-
-    private Behavior<Command> onDescribe(Describe ask) {
-        var wanted = new HashSet<>(ask.partitions());
-        // This includes replicas that do not run, and those whose data is still being removed.
-        var all = Stream.concat(replicas.all().stream().map(LocalReplica::id), node.store().partitions().stream())
-                .distinct()
-                .filter(id -> !replicas.unsure().contains(id))
-                .filter(id -> wanted.isEmpty() || wanted.contains(id))
-                .filter(id -> ask.after() == null || id.compareTo(ask.after()) > 0)
-                .sorted()
-                .toList();
-        var reported = all.stream().limit(MAX_PER_MESSAGE).map(this::describe).toList();
-        boolean more = all.size() > reported.size();
-        long storeBytes = storeBytes();
-        double writes = load.writesPerSecond();
-        double reads = load.readsPerSecond();
-        node.binlogs().databaseBytes().whenComplete((journalBytes, failure) -> {
-            if (failure != null) {
-                getContext().getSystem().log().warn("The size of the journal is not known", failure);
-            }
-            ask.replyTo()
-                    .tell(new Described(
-                            new NodeReport(
-                                    self,
-                                    reported,
-                                    replicas.corruption().isFound(),
-                                    storeBytes,
-                                    failure == null ? journalBytes : 0,
-                                    writes,
-                                    reads,
-                                    ManagementFactory.getRuntimeMXBean().getUptime(),
-                                    more ? List.of() : List.copyOf(replicas.primaryTransfers())),
-                            more));
-        });
-        return this;
-    }
-
-    private Behavior<Command> onVitals(GetVitals ask) {
-        ask.replyTo()
-                .tell(new VitalSigns(
-                        node.topology().get().epoch().value(),
-                        System.currentTimeMillis(),
-                        node.disks().get(),
-                        expiryLags()));
-        return this;
-    }
-
-    private List<NodeAgents.ExpiryLag> expiryLags() {
-        return replicas.all().stream()
-                .map(replica -> new NodeAgents.ExpiryLag(replica.id(), replica.expiryLagMillis()))
-                .filter(lag -> lag.millis() > 0)
-                .sorted(Comparator.comparingLong(NodeAgents.ExpiryLag::millis).reversed())
-                .limit(MAX_PER_MESSAGE)
-                .toList();
-    }
-
-    private Behavior<Command> onUsage(GetUsage request) {
-        request.replyTo().tell(usage.usage());
-        return this;
-    }
-
-    private Behavior<Command> onStatistics(GetStatistics ask) {
-        ask.replyTo().tell(new Statistics(traffic.statistics(node.holdings().get())));
-        return this;
-    }
-
-    private Behavior<Command> onSlow(GetSlowRequests ask) {
-        var found = node.metrics()
-                .slowLog()
-                .newest(
-                        request -> ask.table().isEmpty() || request.table().equals(ask.table()),
-                        Math.min(NodeAgents.MAX_SLOW, ask.most()));
-        ask.replyTo().tell(new SlowRequests(found));
-        return this;
-    }
-
     private Behavior<Command> onDigest(GetDigest ask) {
         digester.tell(ask);
         return this;
     }
 
-    private long storeBytes() {
-        try {
-            return node.store().sizeBytes();
-        } catch (StoreException failure) {
-            getContext().getLog().warn("The size of the store is not known", failure);
-            return 0;
+    // ---- the status ---------------------------------------------------------------------------------------------
+
+    private Behavior<Command> onStatus(GetStatus ask) {
+        NodeQuery query = ask.query();
+        var report = NodeReport.newBuilder()
+                .setVitals(vitals())
+                .setCorrupt(replicas.corruption().isFound());
+        putExpiryLags(report);
+        putReplicas(report, query);
+        if (query.getUsage()) {
+            report.setUsage(usage.usage());
         }
+        if (query.hasSlowLog()) {
+            var wanted = query.getSlowLog();
+            node.metrics()
+                    .slowLog()
+                    .newest(
+                            slow -> wanted.getTable().isEmpty() || slow.table().equals(wanted.getTable()),
+                            wanted.getLimit())
+                    .forEach(slow -> report.addSlowRequests(slow.message(self)));
+        }
+        CompletionStage<?> complete =
+                query.getLoad() ? load().thenAccept(report::setLoad) : CompletableFuture.completedFuture(null);
+        complete.thenRun(() -> ask.replyTo()
+                .tell(new Reported(
+                        report.setWallTimeMillis(System.currentTimeMillis()).build())));
+        return this;
+    }
+
+    private NodeVitals.Builder vitals() {
+        var vitals = NodeVitals.newBuilder()
+                .setNode(self.value())
+                .setResponded(true)
+                .setEpoch(node.topology().get().epoch().value());
+        node.disks().get().forEach(disk -> vitals.addDisksBuilder()
+                .setPath(disk.path())
+                .setFreeBytes(disk.freeBytes())
+                .setTotalBytes(disk.totalBytes())
+                .setReserveBytes(disk.reserveBytes())
+                .setFull(disk.isFull()));
+        return vitals;
+    }
+
+    private void putExpiryLags(NodeReport.Builder report) {
+        replicas.all().stream()
+                .map(replica -> Map.entry(replica.id(), replica.expiryLagMillis()))
+                .filter(lag -> lag.getValue() > 0)
+                .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
+                .limit(MAX_PER_MESSAGE)
+                .forEach(lag -> report.putExpiryLagMillis(lag.getKey().toString(), lag.getValue()));
+    }
+
+    /** Completes when the size of the journal is known, on another thread. */
+    private CompletionStage<LoadReport> load() {
+        var report = node.holdings().get().toBuilder().putAllTraffic(traffic.traffic());
+        replicas.primaryTransfers().forEach(nanos -> report.addPrimaryTransferMillis(nanos / 1e6));
+        var status = report.getStatusBuilder()
+                .setResponded(true)
+                .setKeysReadPerSecond(load.readsPerSecond())
+                .setOperationsPerSecond(load.writesPerSecond())
+                .setUptimeMillis(ManagementFactory.getRuntimeMXBean().getUptime());
+        try {
+            status.setStoreBytes(node.store().sizeBytes());
+        } catch (StoreException failure) {
+            LOG.warn("The size of the store is not known", failure);
+        }
+        return node.binlogs().databaseBytes().handle((bytes, failure) -> {
+            if (failure == null) {
+                status.setJournalBytes(bytes);
+            } else {
+                LOG.warn("The size of the journal is not known", failure);
+            }
+            return report.build();
+        });
+    }
+
+    private void putReplicas(NodeReport.Builder report, NodeQuery query) {
+        if (query.getPartitionsCount() == 0) {
+            return;
+        }
+        // This includes replicas that do not run, and those whose data is still being removed.
+        var held = new HashSet<PartitionId>();
+        replicas.all().forEach(replica -> held.add(replica.id()));
+        held.addAll(node.store().partitions());
+        held.removeAll(replicas.unsure());
+        query.getPartitionsList().stream()
+                .map(PartitionId::parse)
+                .filter(held::contains)
+                .forEach(id -> report.putReplicas(id.toString(), describe(id)));
     }
 
     private ReplicaReport describe(PartitionId id) {
         var replica = replicas.get(id);
         var status = replica == null ? null : replica.status().orElse(null);
+        var report = ReplicaReport.newBuilder();
+        var state = report.getStateBuilder().setKnown(true).setFailed(status == null);
         if (status == null) {
-            return new ReplicaReport(id, true, Role.SECONDARY, Optional.empty(), 0, 0, 0, 0, 0, 0, false, false);
+            return report.build();
         }
-        var snapshotProgress = replica.snapshotProgress().orElse(new LocalReplica.SnapshotProgress(0, 0));
-        return new ReplicaReport(
-                id,
-                false,
-                role(status),
-                status.primary(),
-                status.term().value(),
-                status.lastIndex().value(),
-                status.lastTerm().value(),
-                replica.appliedIndex(),
-                snapshotProgress.fetched(),
-                snapshotProgress.total(),
-                status.transferring(),
-                replica.slowedFor().isPresent());
+        replica.snapshotProgress().ifPresent(snapshot -> report.setReceivedBytes(snapshot.fetched())
+                .setSnapshotBytes(snapshot.total()));
+        status.primary().ifPresent(primary -> report.setPrimary(primary.value()));
+        state.setTerm(status.term().value())
+                .setLogIndex(status.lastIndex().value())
+                .setAppliedIndex(replica.appliedIndex())
+                .setReceivingSnapshot(report.getSnapshotBytes() > 0)
+                .setRestored(status.role() == Status.Role.DISK_RESTORED);
+        return report.setRole(role(status))
+                .setLastTerm(status.lastTerm().value())
+                .setTransferring(status.transferring())
+                .setSlowedDown(replica.slowedFor().isPresent())
+                .build();
     }
 
-    /** The role of the replica. A replica that belongs to no group counts as a learner. */
     private Role role(Status status) {
-        if (status.role() == Status.Role.PRIMARY) {
-            return Role.PRIMARY;
-        }
-        if (status.role() == Status.Role.DISK_RESTORED) {
-            return Role.DISK_RESTORED;
-        }
-        return status.membership().isVoter(self) ? Role.SECONDARY : Role.LEARNER;
+        return switch (status.role()) {
+            case PRIMARY -> Role.ROLE_PRIMARY;
+            case DISK_RESTORED -> Role.ROLE_UNSPECIFIED;
+            default -> status.membership().isVoter(self) ? Role.ROLE_SECONDARY : Role.ROLE_LEARNER;
+        };
     }
 }

@@ -2,9 +2,8 @@ package io.aitta.partition.agent;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.EffectsCodec;
+import io.aitta.partition.agent.Digest.State;
 import io.aitta.partition.agent.NodeAgent.GetDigest;
-import io.aitta.partition.agent.NodeAgents.Digest;
-import io.aitta.partition.agent.NodeAgents.Digest.State;
 import io.aitta.partition.replica.LocalReplica;
 import io.aitta.partition.replica.LocalReplicas;
 import io.aitta.partition.replica.SnapshotLimits;
@@ -150,7 +149,7 @@ final class ReplicaDigester extends AbstractBehavior<ReplicaDigester.Command> {
             return Digest.failed("its node takes part in " + MAX_IN_PROGRESS + " comparisons already; try again later");
         }
         var run = new Run(key);
-        var marker = NodeAgents.markerName(key.comparison());
+        var marker = Digest.markerName(key.comparison());
         var self = getContext().getSelf();
         var look = new Consumer<Entry>() {
             @Override

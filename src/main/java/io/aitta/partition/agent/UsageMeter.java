@@ -1,23 +1,32 @@
 package io.aitta.partition.agent;
 
+import com.google.common.collect.Maps;
 import com.sun.management.OperatingSystemMXBean;
+import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.common.SlotRange;
 import io.aitta.kv.SlotRanges;
 import io.aitta.partition.replica.LocalReplica;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.PrimaryUsage;
+import io.aitta.proto.record.v1.UsageReport;
 import io.aitta.storage.rocksdb.StoreException;
+import io.aitta.topology.balancer.DiskCapacity;
+import io.aitta.topology.reconciler.ClusterUsage;
 import io.aitta.topology.reconciler.PartitionUsage;
 import java.lang.management.ManagementFactory;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.List;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Measures what the balancer and the split policy need to know of a node. Not thread-safe. */
-final class UsageMeter {
+public final class UsageMeter {
     private static final Logger LOG = LoggerFactory.getLogger(UsageMeter.class);
 
     // This many fit into a message. The largest ones are reported.
@@ -50,9 +59,9 @@ final class UsageMeter {
         }
     }
 
-    NodeAgents.Usage usage() {
+    UsageReport usage() {
+        var report = UsageReport.newBuilder();
         Map<PartitionId, Long> sizes = Map.of();
-        List<PartitionUsage> primaries = List.of();
         try {
             // Read before the sizes, so that a size from before a split is never reported for a half.
             var owned = new HashMap<LocalReplica, SlotRange>();
@@ -61,42 +70,82 @@ final class UsageMeter {
                     .forEach(replica ->
                             owned.put(replica, SlotRanges.of(replica.store().applyState())));
             sizes = node.store().replicaBytes();
-            primaries = primaries(owned, sizes);
+            report.putAllPrimaries(primaries(owned, sizes));
         } catch (StoreException failure) {
             LOG.warn("The sizes of the replicas are not known: {}", failure.getMessage());
         }
-        var largest = sizes.entrySet().stream()
+        sizes.entrySet().stream()
                 // _meta is small, and its repair must not wait for a node to drop below the watermark.
                 .filter(size ->
                         size.getValue() > NEGLIGIBLE_BYTES && !size.getKey().equals(PartitionId.META))
-                .map(size -> new NodeAgents.ReplicaSize(size.getKey(), size.getValue()))
-                .sorted(Comparator.comparingLong(NodeAgents.ReplicaSize::bytes).reversed())
+                .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
                 .limit(MAX_REPLICAS)
-                .toList();
+                .forEach(size -> report.putReplicaBytes(size.getKey().toString(), size.getValue()));
         long stored = sizes.values().stream().mapToLong(Long::longValue).sum();
         double busyThreads = node.replicas().all().stream()
                 .mapToDouble(replica -> replica.load().busy())
                 .sum();
-        boolean idleCore = idleCores >= 1 && replicaThreads - busyThreads >= FREE_THREAD;
-        return new NodeAgents.Usage(node.bytesAboveReserve().getAsLong(), stored, largest, primaries, idleCore);
+        return report.setBytesAboveReserve(node.bytesAboveReserve().getAsLong())
+                .setStoredBytes(stored)
+                .setIdleCore(idleCores >= 1 && replicaThreads - busyThreads >= FREE_THREAD)
+                .build();
     }
 
-    private List<PartitionUsage> primaries(Map<LocalReplica, SlotRange> owned, Map<PartitionId, Long> sizes) {
-        var all = new ArrayList<PartitionUsage>();
-        owned.forEach((replica, slots) -> {
-            long bytes = sizes.getOrDefault(replica.id(), 0L);
-            long inBucket = bytes > NEGLIGIBLE_BYTES ? node.store().largestBucketBytes(replica.id()) : 0;
-            all.add(new PartitionUsage(
-                    replica.id(),
-                    slots,
-                    bytes,
-                    inBucket,
-                    replica.load().busy(),
-                    replica.load().hotSlot()));
-        });
-        return all.stream()
-                .sorted(Comparator.comparingLong(PartitionUsage::bytes).reversed())
+    private Map<String, PrimaryUsage> primaries(Map<LocalReplica, SlotRange> owned, Map<PartitionId, Long> sizes) {
+        ToLongFunction<LocalReplica> size = replica -> sizes.getOrDefault(replica.id(), 0L);
+        return owned.keySet().stream()
+                .sorted(Comparator.comparingLong(size).reversed())
                 .limit(MAX_PRIMARIES)
-                .toList();
+                .collect(Collectors.toMap(
+                        replica -> replica.id().toString(),
+                        replica -> primary(replica, owned.get(replica), size.applyAsLong(replica))));
+    }
+
+    private PrimaryUsage primary(LocalReplica replica, SlotRange slots, long bytes) {
+        var usage = PrimaryUsage.newBuilder()
+                .setFirstSlot(slots.first())
+                .setLastSlot(slots.last())
+                .setBytes(bytes)
+                .setLargestBucketBytes(bytes > NEGLIGIBLE_BYTES ? node.store().largestBucketBytes(replica.id()) : 0)
+                .setBusy(replica.load().busy());
+        replica.load().hotSlot().ifPresent(hot -> usage.getHotBuilder()
+                .setSlot(hot.slot())
+                .setKey(hot.key())
+                .setPercent(hot.percent()));
+        return usage.build();
+    }
+
+    /** Combines the measurements of several nodes. Reports without them are ignored. */
+    public static ClusterUsage combined(Map<NodeId, NodeReport> reports) {
+        var available = new HashMap<NodeId, Long>();
+        var sizes = new HashMap<PartitionId, Long>();
+        var partitions = new HashMap<PartitionId, PartitionUsage>();
+        var withIdleCore = new HashSet<NodeId>();
+        Maps.filterValues(reports, NodeReport::hasUsage).forEach((node, report) -> {
+            UsageReport usage = report.getUsage();
+            available.put(node, DiskCapacity.available(usage.getBytesAboveReserve(), usage.getStoredBytes()));
+            usage.getReplicaBytesMap().forEach((id, bytes) -> sizes.merge(PartitionId.parse(id), bytes, Math::max));
+            usage.getPrimariesMap().forEach((name, primary) -> {
+                var id = PartitionId.parse(name);
+                partitions.put(id, of(id, primary));
+            });
+            if (usage.getIdleCore()) {
+                withIdleCore.add(node);
+            }
+        });
+        return new ClusterUsage(new DiskCapacity(available, sizes), partitions, withIdleCore);
+    }
+
+    private static PartitionUsage of(PartitionId id, PrimaryUsage usage) {
+        var hot = usage.getHot();
+        return new PartitionUsage(
+                id,
+                new SlotRange(usage.getFirstSlot(), usage.getLastSlot()),
+                usage.getBytes(),
+                usage.getLargestBucketBytes(),
+                usage.getBusy(),
+                usage.hasHot()
+                        ? Optional.of(new PartitionUsage.HotSlot(hot.getSlot(), hot.getKey(), hot.getPercent()))
+                        : Optional.empty());
     }
 }

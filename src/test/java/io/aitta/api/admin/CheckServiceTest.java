@@ -13,27 +13,27 @@ import io.aitta.health.Fault;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
-import io.aitta.partition.agent.NodeAgents.Vitals;
+import io.aitta.partition.agent.TestReports;
+import io.aitta.proto.record.v1.PrimaryUsage;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.CheckClusterRequest;
 import io.aitta.proto.v1.CheckClusterResponse;
 import io.aitta.proto.v1.CheckFinding;
 import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.CheckVerdict;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.GroupStatus;
 import io.aitta.raft.LogIndex;
 import io.aitta.raft.Membership;
 import io.aitta.raft.Term;
-import io.aitta.storage.rocksdb.DiskMonitor.Disk;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
 import io.aitta.topology.PlannedMove;
 import io.aitta.topology.ReplicaInfo;
+import io.aitta.topology.TableInfo;
+import io.aitta.topology.Topology;
 import io.aitta.topology.balancer.SpaceShortage;
 import io.aitta.topology.reconciler.PartitionReport;
-import io.aitta.topology.reconciler.PartitionUsage;
 import io.aitta.topology.reconciler.SplitSettings;
 import java.util.List;
 import java.util.Map;
@@ -52,7 +52,7 @@ class CheckServiceTest {
 
     private final FakeNodes nodes = new FakeNodes();
     private TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 3)));
-    private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
+    private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private OptionalInt planned = OptionalInt.of(0);
     private List<SpaceShortage> shortages = List.of();
 
@@ -62,42 +62,52 @@ class CheckServiceTest {
             nodes.with(NODES.get(i), NodeState.UP);
             vitals(NODES.get(i), 12, 0, 50 * GIB);
             for (int k = 0; k < 3; k++) {
-                nodes.replica(NODES.get((i + k) % 3), replica(i, k == 0 ? Role.PRIMARY : Role.SECONDARY, 100));
+                instead(i, NODES.get((i + k) % 3), replica(k == 0 ? Role.ROLE_PRIMARY : Role.ROLE_SECONDARY, 100));
             }
         }
     }
 
     private void vitals(String node, long epoch, long clockAheadMillis, long freeBytes) {
-        var disk = new Disk("/data", freeBytes, 100 * GIB, GIB / 2, freeBytes <= GIB / 2);
-        nodes.vitals.put(
-                new NodeId(node), new Vitals(new NodeId(node), epoch, clockAheadMillis, 10, List.of(disk), List.of()));
+        nodes.report(new NodeId(node), report -> report.getVitalsBuilder()
+                .setNode(node)
+                .setResponded(true)
+                .setEpoch(epoch)
+                .setClockAheadMillis(clockAheadMillis)
+                .setClockUncertaintyMillis(10)
+                .clearDisks()
+                .addDisksBuilder()
+                .setPath("/data")
+                .setFreeBytes(freeBytes)
+                .setTotalBytes(100 * GIB)
+                .setReserveBytes(GIB / 2)
+                .setFull(freeBytes <= GIB / 2));
     }
 
-    private static ReplicaReport replica(int partition, Role role, long last) {
-        return new ReplicaReport(
-                new PartitionId("users", 1, partition),
-                false,
-                role,
-                Optional.of(new NodeId(NODES.get(partition))),
-                3,
-                last,
-                3,
-                last,
-                0,
-                0,
-                false,
-                false);
+    private static ReplicaReport replica(Role role, long last) {
+        return TestReports.replica(role, 3, last).build();
     }
 
     private void instead(int partition, String node, ReplicaReport report) {
-        nodes.replicas.removeIf(one -> one.partition().partition() == partition
-                && nodes.places.get(one).equals(new NodeId(node)));
-        if (report != null) {
-            nodes.replica(node, report);
+        var id = new PartitionId("users", 1, partition);
+        if (report == null) {
+            nodes.replicas.remove(new NodeId(node), id);
+        } else {
+            nodes.replica(node, id, report);
         }
     }
 
     private CheckClusterResponse check(long withinMillis) {
+        return check(CheckClusterRequest.getDefaultInstance(), withinMillis);
+    }
+
+    /** What {@code aitta wait-healthy} would wait for. There is time for a second look, which it must not take. */
+    private List<String> beforeRestart() {
+        return check(CheckClusterRequest.newBuilder().setBeforeRestart(true).build(), 10_000).getFindingsList().stream()
+                .map(CheckFinding::getMessage)
+                .toList();
+    }
+
+    private CheckClusterResponse check(CheckClusterRequest request, long withinMillis) {
         try (var messages = new TopologyMessageCache(view, nodes)) {
             var checks = new CheckService(
                     view,
@@ -105,8 +115,7 @@ class CheckServiceTest {
                     live,
                     SplitSettings.DEFAULT,
                     () -> CompletableFuture.completedFuture(new OrchestratorReply.Status(planned, shortages)));
-            return Responses.done(checks.checkCluster(
-                    CheckClusterRequest.getDefaultInstance(), Responses.withinMillis(withinMillis)));
+            return Responses.done(checks.checkCluster(request, Responses.withinMillis(withinMillis)));
         } catch (Exception cannotBeClosed) {
             throw new AssertionError(cannotBeClosed);
         }
@@ -115,9 +124,15 @@ class CheckServiceTest {
     @Test
     void a_hot_slot_is_reported_without_its_key() {
         var partition = view.current().partitionsOf("users").get(0);
-        var hot = new PartitionUsage.HotSlot(7, ByteString.copyFromUtf8("secret"), 80);
-        var usage = new PartitionUsage(partition.id(), partition.slots(), 0, 0, 0.9, Optional.of(hot));
-        nodes.usages.put(partition.preferredPrimary(), new NodeAgents.Usage(0, 0, List.of(), List.of(usage), true));
+        var usage =
+                PrimaryUsage.newBuilder().setLastSlot(partition.slots().last()).setBusy(0.9);
+        usage.getHotBuilder()
+                .setSlot(7)
+                .setKey(ByteString.copyFromUtf8("secret"))
+                .setPercent(80);
+        nodes.report(partition.preferredPrimary(), report -> report.getUsageBuilder()
+                .setIdleCore(true)
+                .putPrimaries(partition.id().toString(), usage.build()));
         assertThat(onlyFinding().getMessage())
                 .startsWith("users/0 gets 80 % of its writes in slot 7")
                 .doesNotContain("secret");
@@ -139,11 +154,8 @@ class CheckServiceTest {
 
     @Test
     void aPartitionThatIsLateInRemovingExpiredKeysIsReported() {
-        var node = new NodeId("n002");
-        var lags = List.of(
-                new NodeAgents.ExpiryLag(new PartitionId("users", 1, 1), 95_000),
-                new NodeAgents.ExpiryLag(new PartitionId("users", 1, 2), CheckRules.MAX_EXPIRY_LAG_MILLIS));
-        nodes.vitals.put(node, new Vitals(node, 12, 0, 10, List.of(), lags));
+        nodes.report(new NodeId("n002"), report -> report.putExpiryLagMillis("users@1/1", 95_000)
+                .putExpiryLagMillis("users@1/2", CheckRules.MAX_EXPIRY_LAG_MILLIS));
         var finding = onlyFinding();
         assertThat(finding.getKind()).isEqualTo(CheckKind.CHECK_KIND_EXPIRY);
         assertThat(finding.getSeverity()).isEqualTo(CheckVerdict.CHECK_VERDICT_DEGRADED);
@@ -350,37 +362,24 @@ class CheckServiceTest {
 
     @Test
     void aSmallDiskIsJudgedByItsOwnReserve() {
-        var node = new NodeId("n003");
-        var disk = new Disk("/data", GIB / 4, GIB / 3, GIB / 16, false);
-        nodes.vitals.put(node, new Vitals(node, 12, 0, 10, List.of(disk), List.of()));
+        nodes.report(new NodeId("n003"), report -> report.getVitalsBuilder()
+                .getDisksBuilder(0)
+                .setFreeBytes(GIB / 4)
+                .setTotalBytes(GIB / 3)
+                .setReserveBytes(GIB / 16));
         assertThat(check(ONE_LOOK_MILLIS).getFindingsList()).isEmpty();
     }
 
     @Test
     void failedLaggingAndMissingReplicasAreReported() {
-        instead(0, "n002", replica(0, Role.SECONDARY, 100));
-        instead(0, "n001", replica(0, Role.PRIMARY, 5_000));
-        instead(0, "n003", replica(0, Role.SECONDARY, 4_990));
+        instead(0, "n002", replica(Role.ROLE_SECONDARY, 100));
+        instead(0, "n001", replica(Role.ROLE_PRIMARY, 5_000));
+        instead(0, "n003", replica(Role.ROLE_SECONDARY, 4_990));
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_LAG,
                 "the replica of users/0 on node n002 lacks 4900 log entries");
-        instead(
-                0,
-                "n002",
-                new ReplicaReport(
-                        new PartitionId("users", 1, 0),
-                        true,
-                        Role.SECONDARY,
-                        Optional.empty(),
-                        0,
-                        0,
-                        0,
-                        0,
-                        0,
-                        0,
-                        false,
-                        false));
+        instead(0, "n002", TestReports.FAILED);
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_REPLICA,
@@ -390,7 +389,7 @@ class CheckServiceTest {
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_REPLICA,
                 "the replica of users/0 on node n002 is not there");
-        instead(0, "n002", replica(0, Role.DISK_RESTORED, 4_990));
+        instead(0, "n002", replica(Role.ROLE_UNSPECIFIED, 4_990));
         finds(
                 CheckVerdict.CHECK_VERDICT_DEGRADED,
                 CheckKind.CHECK_KIND_REPLICA,
@@ -432,12 +431,122 @@ class CheckServiceTest {
 
     @Test
     void transientProblemsAreNotReported() {
+        nodes.later.putAll(nodes.reports);
         vitals("n002", 11, 0, 50 * GIB);
-        nodes.later.put(new NodeId("n002"), new Vitals(new NodeId("n002"), 12, 0, 10, List.of(), List.of()));
         assertThat(check(10_000).getFindingsList()).isEmpty();
         vitals("n002", 11, 0, 50 * GIB);
         assertThat(check(10_000).getFindingsList())
                 .extracting(CheckFinding::getKind)
                 .containsExactly(CheckKind.CHECK_KIND_EPOCH);
+    }
+
+    // ---- before a restart ---------------------------------------------------------------------------------------
+
+    @Test
+    void problemsThatARestartDoesNotWorsenAreNotWaitedFor() {
+        var four = PublicTopologyTest.cluster(4, Map.of());
+        var empty = four.node(new NodeId("n004")).orElseThrow();
+        TestViews.offer(
+                view, view.current().toBuilder().put(empty).pauseBalancing(true).build());
+        nodes.with("n004", NodeState.DOWN);
+        vitals("n001", 13, 70_000, 4 * GIB);
+        nodes.report(new NodeId("n002"), report -> report.putExpiryLagMillis("users@1/1", 95_000));
+        shortages = List.of(new SpaceShortage(MOVE_CAUSE_REPAIR, new NodeId("n003"), 2, 2 * GIB));
+
+        assertThat(check(ONE_LOOK_MILLIS).getFindingsList())
+                .extracting(CheckFinding::getKind)
+                .contains(
+                        CheckKind.CHECK_KIND_NODE,
+                        CheckKind.CHECK_KIND_EPOCH,
+                        CheckKind.CHECK_KIND_CLOCK,
+                        CheckKind.CHECK_KIND_DISK,
+                        CheckKind.CHECK_KIND_EXPIRY,
+                        CheckKind.CHECK_KIND_MOVE);
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
+    void partitionsAndReplicasAreWaitedFor() {
+        instead(0, "n001", replica(Role.ROLE_SECONDARY, 100));
+        assertThat(beforeRestart()).singleElement().asString().startsWith("users/0 has no primary");
+        instead(
+                0,
+                "n001",
+                TestReports.replica(Role.ROLE_PRIMARY, 3, 100)
+                        .setSlowedDown(true)
+                        .build());
+        assertThat(beforeRestart()).singleElement().asString().startsWith("users/0 slows down writes");
+        instead(
+                0,
+                "n001",
+                TestReports.replica(Role.ROLE_PRIMARY, 3, 100)
+                        .setTransferring(true)
+                        .build());
+        assertThat(beforeRestart()).singleElement().asString().startsWith("users/0 is stuck");
+
+        instead(0, "n001", replica(Role.ROLE_PRIMARY, 1_101));
+        instead(0, "n003", replica(Role.ROLE_SECONDARY, 101));
+        assertThat(beforeRestart()).containsExactly("the replica of users/0 on node n002 lacks 1001 log entries");
+        instead(0, "n002", TestReports.FAILED);
+        assertThat(beforeRestart()).singleElement().asString().contains("has not been recovered");
+        instead(0, "n002", replica(Role.ROLE_SECONDARY, 0));
+        assertThat(beforeRestart()).singleElement().asString().endsWith("is receiving a snapshot");
+
+        allIsWell();
+        var five = view.current().table("users").orElseThrow().withReplicas(5);
+        TestViews.offer(view, view.current().toBuilder().put(five).build());
+        assertThat(beforeRestart()).contains("users/0 has 3 of 5 voters");
+    }
+
+    @Test
+    void nodesThatHoldReplicasFaultsAndFullDisksAreWaitedFor() {
+        nodes.silent.add(new NodeId("n002"));
+        assertThat(beforeRestart()).contains("node n002 is up and does not respond; it holds 3 replicas");
+        nodes.silent.clear();
+        vitals("n003", 12, 0, GIB / 2);
+        nodes.faults.put(new NodeId("n002"), new Fault(Fault.Kind.ISOLATED, "node n002 is cut off"));
+        assertThat(beforeRestart())
+                .satisfiesExactly(
+                        first -> assertThat(first).contains("rejects writes that add data"),
+                        second -> assertThat(second).isEqualTo("node n002 is cut off"));
+    }
+
+    @Test
+    void movesAreWaitedForAlthoughTheClusterIsHealthy() {
+        planned = OptionalInt.empty();
+        assertThat(beforeRestart()).singleElement().asString().startsWith("the orchestrator does not respond");
+        planned = OptionalInt.of(2);
+        assertThat(beforeRestart()).containsExactly("2 moves are planned and wait for their turn");
+
+        planned = OptionalInt.of(0);
+        var removal = PlannedMove.remove(new PartitionId("users", 1, 0), new NodeId("n003"), MOVE_CAUSE_MANUAL);
+        var move = Move.begun(7, removal, System.currentTimeMillis());
+        TestViews.offer(view, view.current().toBuilder().begin(move).build());
+        assertThat(beforeRestart()).containsExactly("migration 7 is in progress, 0 %");
+    }
+
+    @Test
+    void aTransientProblemIsWaitedFor() {
+        nodes.later.putAll(nodes.reports);
+        vitals("n003", 12, 0, GIB / 2);
+        assertThat(beforeRestart()).hasSize(1);
+        assertThat(beforeRestart()).isEmpty();
+    }
+
+    @Test
+    void oneReplicaIsEnoughOnlyUntilASecondNodeJoins() {
+        var three = view.current();
+        var first = new NodeId("n001");
+        var table = new TableInfo("users", new Epoch(1), 1, 3);
+        view = TestViews.of(new Topology(
+                three.epoch(),
+                three.clusterId(),
+                List.of(three.node(first).orElseThrow()),
+                Map.of(table, List.of(table.newPartition(0, List.of(first))))));
+        nodes.with("n002", NodeState.DOWN).with("n003", NodeState.DOWN);
+        assertThat(beforeRestart()).isEmpty();
+
+        nodes.with("n002", NodeState.UP);
+        assertThat(beforeRestart()).containsExactly("users/0 has 1 of 3 voters");
     }
 }

@@ -35,7 +35,14 @@ public final class FakeAdmin {
         var nodes = new FakeNodes().with("n001", NodeState.UP);
         var view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("default", 16)));
         service = new AdminServiceFactory(
-                        view, messages, nodes, nodes, Duration.ofMillis(100), partitions, limits, SplitSettings.DEFAULT)
+                        view,
+                        messages,
+                        nodes,
+                        nodes.agents,
+                        Duration.ofMillis(100),
+                        partitions,
+                        limits,
+                        SplitSettings.DEFAULT)
                 .create(
                         (command, deadlineNanos) -> {
                             submitted.add(command);

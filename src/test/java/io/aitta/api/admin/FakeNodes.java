@@ -1,14 +1,16 @@
 package io.aitta.api.admin;
 
+import com.google.common.collect.Table;
+import com.google.common.collect.TreeBasedTable;
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
 import io.aitta.health.FakeHealth;
-import io.aitta.metrics.NodeStatistics;
-import io.aitta.metrics.SlowRequest;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.replica.Declined;
+import io.aitta.partition.agent.Digest;
+import io.aitta.partition.agent.NodeAgentClient;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.topology.reconciler.PartitionReport;
-import io.aitta.topology.reconciler.ReplicaCommand;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -18,12 +20,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 
 /** Fake nodes and node agents. A test sets their states and reports. */
-final class FakeNodes extends FakeHealth implements NodeAgents {
+final class FakeNodes extends FakeHealth {
     final Map<NodeId, NodeState> health = new TreeMap<>();
-    final List<ReplicaReport> replicas = new ArrayList<>();
-    final Map<ReplicaReport, NodeId> places = new java.util.IdentityHashMap<>();
+    final Table<NodeId, PartitionId, ReplicaReport> replicas = TreeBasedTable.create();
     final List<PartitionReport> groups = new ArrayList<>();
     /** Nodes that do not respond. Requests for their state complete at once, as if the timeout had passed. */
     final List<NodeId> silent = new ArrayList<>();
@@ -32,11 +34,11 @@ final class FakeNodes extends FakeHealth implements NodeAgents {
     final List<NodeId> voting = new ArrayList<>();
 
     final List<NodeId> asked = new ArrayList<>();
-    final Map<NodeId, Vitals> vitals = new TreeMap<>();
-    /** Vitals that a node reports from the second request on. */
-    final Map<NodeId, Vitals> later = new TreeMap<>();
+    /** What the nodes report beside their replicas. */
+    final Map<NodeId, NodeReport> reports = new TreeMap<>();
+    /** What a node reports from the second request on. */
+    final Map<NodeId, NodeReport> later = new TreeMap<>();
 
-    final Map<NodeId, Usage> usages = new TreeMap<>();
     final Map<NodeId, Digest> digests = new TreeMap<>();
     /** Nodes that were asked to take part in a comparison. */
     final List<NodeId> begun = new ArrayList<>();
@@ -52,9 +54,14 @@ final class FakeNodes extends FakeHealth implements NodeAgents {
         return voting.contains(node) || super.isConnected(node);
     }
 
-    void replica(String node, ReplicaReport report) {
-        replicas.add(report);
-        places.put(report, new NodeId(node));
+    void replica(String node, PartitionId partition, ReplicaReport report) {
+        replicas.put(new NodeId(node), partition, report);
+    }
+
+    void report(NodeId node, Consumer<NodeReport.Builder> change) {
+        var report = reports.getOrDefault(node, NodeReport.getDefaultInstance()).toBuilder();
+        change.accept(report);
+        reports.put(node, report.build());
     }
 
     @Override
@@ -65,68 +72,45 @@ final class FakeNodes extends FakeHealth implements NodeAgents {
         return members;
     }
 
-    @Override
-    public CompletionStage<List<PartitionReport>> reports(
-            NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        return CompletableFuture.completedFuture(groups.stream()
-                .filter(report -> report.primary().equals(node) && partitions.contains(report.partition()))
-                .toList());
-    }
-
-    @Override
-    public CompletionStage<List<Declined>> perform(NodeId node, List<ReplicaCommand> commands, Duration limit) {
-        throw new UnsupportedOperationException("a read-only request sends no commands");
-    }
-
-    @Override
-    public CompletionStage<Optional<NodeReport>> describe(
-            NodeId node, Collection<PartitionId> partitions, Duration limit) {
-        asked.add(node);
-        if (silent.contains(node)) {
-            return CompletableFuture.completedFuture(Optional.empty());
+    final NodeAgentClient agents = new NodeAgentClient(null, null) {
+        @Override
+        public CompletionStage<Optional<NodeReport>> status(NodeId node, NodeQuery query, Duration limit) {
+            asked.add(node);
+            var report = reports.getOrDefault(node, NodeReport.getDefaultInstance()).toBuilder();
+            if (later.containsKey(node)) {
+                reports.put(node, later.remove(node));
+            }
+            replicas.row(node).forEach((partition, replica) -> {
+                if (query.getPartitionsList().contains(partition.toString())) {
+                    report.putReplicas(partition.toString(), replica);
+                }
+            });
+            if (!query.getLoad()) {
+                report.clearLoad();
+            }
+            return CompletableFuture.completedFuture(
+                    silent.contains(node) ? Optional.empty() : Optional.of(report.build()));
         }
-        var held = replicas.stream()
-                .filter(report -> places.get(report).equals(node)
-                        && (partitions.isEmpty() || partitions.contains(report.partition())))
-                .toList();
-        return CompletableFuture.completedFuture(
-                Optional.of(new NodeReport(node, held, false, 1_000, 2_000, 3.5, 4.5, 60_000, List.of())));
-    }
 
-    @Override
-    public CompletionStage<Optional<Vitals>> vitals(NodeId node, Duration limit) {
-        var now = vitals.get(node);
-        if (later.containsKey(node)) {
-            vitals.put(node, later.remove(node));
+        @Override
+        public CompletionStage<List<PartitionReport>> reports(
+                NodeId node, Collection<PartitionId> partitions, Duration limit) {
+            return CompletableFuture.completedFuture(groups.stream()
+                    .filter(report -> report.primary().equals(node) && partitions.contains(report.partition()))
+                    .toList());
         }
-        return CompletableFuture.completedFuture(silent.contains(node) ? Optional.empty() : Optional.ofNullable(now));
-    }
 
-    @Override
-    public CompletionStage<Optional<Usage>> usage(NodeId node, Duration limit) {
-        return CompletableFuture.completedFuture(Optional.ofNullable(usages.get(node)));
-    }
+        @Override
+        public CompletionStage<Optional<Digest>> beginDigest(
+                NodeId node, PartitionId partition, String comparison, Duration limit) {
+            begun.add(node);
+            return digest(node, partition, comparison, limit);
+        }
 
-    @Override
-    public CompletionStage<Optional<NodeStatistics>> statistics(NodeId node, Duration limit) {
-        return CompletableFuture.completedFuture(Optional.empty());
-    }
-
-    @Override
-    public CompletionStage<Optional<List<SlowRequest>>> slow(NodeId node, String table, int most, Duration limit) {
-        return CompletableFuture.completedFuture(Optional.empty());
-    }
-
-    @Override
-    public CompletionStage<Optional<Digest>> beginDigest(
-            NodeId node, PartitionId partition, String comparison, Duration limit) {
-        begun.add(node);
-        return digest(node, partition, comparison, limit);
-    }
-
-    @Override
-    public CompletionStage<Optional<Digest>> digest(
-            NodeId node, PartitionId partition, String comparison, Duration limit) {
-        return CompletableFuture.completedFuture(Optional.ofNullable(digests.get(node)));
-    }
+        @Override
+        public CompletionStage<Optional<Digest>> digest(
+                NodeId node, PartitionId partition, String comparison, Duration limit) {
+            return CompletableFuture.completedFuture(Optional.ofNullable(digests.get(node)));
+        }
+    };
 }

@@ -3,20 +3,22 @@ package io.aitta.api.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
-import io.aitta.metrics.NodeStatistics;
-import io.aitta.metrics.NodeStatistics.TableTraffic;
-import io.aitta.partition.agent.NodeAgents.NodeReport;
+import io.aitta.metrics.Latency;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.record.v1.TableTraffic;
 import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.NodeState;
+import io.aitta.proto.v1.NodeStatus;
 import io.aitta.proto.v1.Partition;
 import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.Replica;
 import io.aitta.proto.v1.ReplicaState;
 import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.Table;
+import io.aitta.proto.v1.TableStatus;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -30,21 +32,24 @@ class InfoReportTest {
             .setUnderReplicated(1)
             .build();
 
-    private static NodeStatistics statistics(long seconds, long reads, long writes, long failures) {
-        var readsByClass = new long[16];
-        readsByClass[3] = reads;
-        var writesByClass = new long[16];
-        writesByClass[6] = writes;
-        return new NodeStatistics(
-                TimeUnit.SECONDS.toNanos(seconds),
-                List.of(
-                        new TableTraffic("users", readsByClass, writesByClass, failures),
-                        new TableTraffic("other", readsByClass, new long[16], 0)),
-                Map.of("users", 100L, "other", 7L),
-                1_000,
-                400,
-                5,
-                Map.of("users", 3L));
+    private static LoadReport statistics(long seconds, long reads, long writes, long failures) {
+        var traffic = TableTraffic.newBuilder()
+                .setWindowNanos(TimeUnit.SECONDS.toNanos(seconds))
+                .addAllReads(Collections.nCopies(Latency.CLASSES, 0L))
+                .addAllWrites(Collections.nCopies(Latency.CLASSES, 0L));
+        return LoadReport.newBuilder()
+                .putTraffic("other", traffic.setReads(3, reads).build())
+                .putTraffic(
+                        "users",
+                        traffic.setWrites(6, writes).setFailures(failures).build())
+                .setStatus(NodeStatus.newBuilder()
+                        .setResponded(true)
+                        .setStoreBytes(900)
+                        .setKeysReadPerSecond(4.5)
+                        .setDiskFreeBytes(400)
+                        .addTables(TableStatus.newBuilder().setTable("other").setStoreBytes(7))
+                        .addTables(TableStatus.newBuilder().setTable("users").setStoreBytes(100)))
+                .build();
     }
 
     private static Replica replica(String node, Role role, long lag, boolean known) {
@@ -98,11 +103,10 @@ class InfoReportTest {
 
     @Test
     void aNodeIsReportedWithWhatItHolds() {
-        var told = new NodeReport(N2, List.of(), false, 900, 800, 3.5, 4.5, 60_000, List.of());
         var report = new InfoReport("users", partitions, Map.of(N2, statistics(10, 10, 0, 0)));
         var node =
                 Node.newBuilder().setId("n2").setState(NodeState.NODE_STATE_UP).build();
-        var status = report.node(node, Optional.of(told));
+        var status = report.node(node);
         assertThat(status.getResponded()).isTrue();
         assertThat(status.getSecondaries()).isEqualTo(2);
         assertThat(status.getReplicasDown()).isOne();
@@ -120,9 +124,7 @@ class InfoReportTest {
                 .setId("n9")
                 .setState(NodeState.NODE_STATE_DOWN)
                 .build();
-        assertThat(new InfoReport("", partitions, Map.of())
-                        .node(node, Optional.empty())
-                        .getResponded())
+        assertThat(new InfoReport("", partitions, Map.of()).node(node).getResponded())
                 .isFalse();
     }
 }

@@ -11,8 +11,7 @@ import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
+import io.aitta.partition.agent.TestReports;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DrainNodeRequest;
 import io.aitta.proto.v1.ErrorReason;
@@ -20,6 +19,7 @@ import io.aitta.proto.v1.Node;
 import io.aitta.proto.v1.PartitionName;
 import io.aitta.proto.v1.RemoveNodeRequest;
 import io.aitta.proto.v1.RemoveNodeResponse;
+import io.aitta.proto.v1.Role;
 import io.aitta.topology.AdminCommand;
 import io.aitta.topology.NodeInfo;
 import io.aitta.topology.TopologyBuilder;
@@ -48,7 +48,7 @@ class NodeServiceTest {
     private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(4, Map.of("users", 4)));
     private final TopologyMessageCache messages = new TopologyMessageCache(view, nodes);
     private final List<AdminCommand> submitted = new ArrayList<>();
-    private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
+    private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private final NodeService admin = new NodeService(
             (command, deadline) -> {
                 submitted.add(command);
@@ -67,19 +67,9 @@ class NodeServiceTest {
     void a_node_is_reported_with_its_load_and_what_it_holds() {
         nodes.replica(
                 "n001",
-                new ReplicaReport(
-                        new PartitionId("users", 1, 0),
-                        false,
-                        Role.PRIMARY,
-                        Optional.of(N1),
-                        7,
-                        9,
-                        7,
-                        9,
-                        0,
-                        0,
-                        false,
-                        false));
+                new PartitionId("users", 1, 0),
+                TestReports.replica(Role.ROLE_PRIMARY, 7, 9).build());
+        nodes.report(N1, report -> report.getLoadBuilder().getStatusBuilder().setStoreBytes(1_000));
         var told = done(admin.describeNode(
                 DescribeNodeRequest.newBuilder().setNode("n001").build(), soon()));
         assertThat(told.getNode().getLoad().getStoreBytes()).isEqualTo(1_000);

@@ -6,8 +6,7 @@ import io.aitta.common.NodeId;
 import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.Digest;
+import io.aitta.partition.agent.Digest;
 import io.aitta.partition.replica.PartitionAccess;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.partition.replica.PartitionAccess.WriteReply;
@@ -46,7 +45,7 @@ class ReplicaComparisonTest {
             });
     private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(3, Map.of("users", 1)));
     private final ReplicaComparison comparison = new ReplicaComparison(
-            view, new TopologyMessageCache(view, nodes), new LiveStateCollector(nodes, nodes), partitions);
+            view, new TopologyMessageCache(view, nodes), new LiveStateCollector(nodes.agents, nodes), partitions);
 
     private void digest(String node, long index, Content content) {
         nodes.digests.put(new NodeId(node), new Digest(Digest.State.DONE, index, 3, content, ""));
@@ -73,7 +72,7 @@ class ReplicaComparisonTest {
         var response = compare("");
         assertThat(response.getResult()).isEqualTo(ComparisonResult.COMPARISON_RESULT_EQUAL);
         assertThat(response.getLogIndex()).isEqualTo(77);
-        assertThat(written).containsExactly(NodeAgents.marker(response.getComparison()));
+        assertThat(written).containsExactly(Digest.marker(response.getComparison()));
         assertThat(response.getReplicasList())
                 .extracting(ReplicaDigest::getDigest)
                 .containsOnly(SAME.whole());

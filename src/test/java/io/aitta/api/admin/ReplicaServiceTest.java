@@ -3,6 +3,7 @@ package io.aitta.api.admin;
 import static io.aitta.api.admin.Responses.done;
 import static io.aitta.api.admin.Responses.rejection;
 import static io.aitta.api.admin.Responses.soon;
+import static io.aitta.partition.agent.TestReports.replica;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -13,9 +14,8 @@ import io.aitta.health.ClusterHealth.NodeState;
 import io.aitta.orchestrator.OrchestratorReply;
 import io.aitta.orchestrator.TestViews;
 import io.aitta.orchestrator.TopologyView;
-import io.aitta.partition.agent.NodeAgents;
-import io.aitta.partition.agent.NodeAgents.ReplicaReport;
-import io.aitta.partition.agent.NodeAgents.Role;
+import io.aitta.partition.agent.TestReports;
+import io.aitta.proto.record.v1.ReplicaReport;
 import io.aitta.proto.v1.AddReplicaRequest;
 import io.aitta.proto.v1.DescribePartitionRequest;
 import io.aitta.proto.v1.DescribePartitionResponse;
@@ -29,6 +29,7 @@ import io.aitta.proto.v1.MoveCause;
 import io.aitta.proto.v1.PartitionState;
 import io.aitta.proto.v1.RebalanceRequest;
 import io.aitta.proto.v1.RecoverPartitionRequest;
+import io.aitta.proto.v1.Role;
 import io.aitta.proto.v1.TransferPrimaryRequest;
 import io.aitta.raft.GroupStatus.Peer;
 import io.aitta.raft.LogIndex;
@@ -78,7 +79,7 @@ class ReplicaServiceTest {
             .with("n004", NodeState.UP);
     private final TopologyView view = TestViews.of(PublicTopologyTest.cluster(4, Map.of("users", 4)));
     private final List<AdminCommand> submitted = new ArrayList<>();
-    private final LiveStateCollector live = new LiveStateCollector(nodes, nodes);
+    private final LiveStateCollector live = new LiveStateCollector(nodes.agents, nodes);
     private OrchestratorReply commandResponse = new OrchestratorReply.Done(13, 0);
     private final ReplicaService replicas = new ReplicaService(
             (command, deadline) -> {
@@ -94,13 +95,13 @@ class ReplicaServiceTest {
 
     @Test
     void a_partition_is_reported_with_what_each_of_its_nodes_says() {
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
-        nodes.replica("n002", report(Role.SECONDARY, 7, 90));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 90));
         nodes.silent.add(N3);
         var partition = describe().getPartition();
         assertThat(partition.getState()).isEqualTo(PartitionState.PARTITION_STATE_ACTIVE);
         assertThat(partition.getTerm()).isEqualTo(7);
-        assertThat(partition.getReplicas(0).getRole()).isEqualTo(io.aitta.proto.v1.Role.ROLE_PRIMARY);
+        assertThat(partition.getReplicas(0).getRole()).isEqualTo(Role.ROLE_PRIMARY);
         assertThat(partition.getReplicas(1).getState().getLag()).isEqualTo(10);
         assertThat(partition.getReplicas(1).getState().getLogIndex()).isEqualTo(90);
         assertThat(partition.getReplicas(2).getState().getKnown()).isFalse();
@@ -110,14 +111,14 @@ class ReplicaServiceTest {
     @Test
     void a_node_that_may_be_cut_off_does_not_claim_that_a_partition_has_no_primary() {
         List.of("n001", "n002", "n004").forEach(node -> nodes.with(node, NodeState.DOWN));
-        nodes.replica("n003", report(Role.SECONDARY, 7, 100));
+        holds("n003", replica(Role.ROLE_SECONDARY, 7, 100));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_UNSPECIFIED);
     }
 
     @Test
     void a_node_that_is_not_up_but_still_votes_may_be_the_primary() {
         nodes.with("n001", NodeState.DOWN).voting.add(N1);
-        nodes.replica("n002", report(Role.SECONDARY, 7, 100));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 100));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_UNSPECIFIED);
         var recovery = RecoverPartitionRequest.newBuilder()
                 .setTable("users")
@@ -129,9 +130,8 @@ class ReplicaServiceTest {
 
     @Test
     void a_move_to_a_node_that_lacks_the_space_is_rejected() {
-        nodes.usages.put(
-                N1, new NodeAgents.Usage(0, 0, List.of(new NodeAgents.ReplicaSize(FIRST, 90 << 20)), List.of(), false));
-        nodes.usages.put(N4, new NodeAgents.Usage(100 << 20, 0, List.of(), List.of(), false));
+        nodes.report(N1, report -> report.getUsageBuilder().putReplicaBytes(FIRST.toString(), 90 << 20));
+        nodes.report(N4, report -> report.getUsageBuilder().setBytesAboveReserve(100 << 20));
         var request = MigrateRequest.newBuilder()
                 .setTable("users")
                 .setFrom("n001")
@@ -141,30 +141,30 @@ class ReplicaServiceTest {
                 .hasMessageContaining("the replica has 90 MiB, but node n004 can take only 80 MiB more");
         assertThat(submitted).isEmpty();
 
-        nodes.usages.put(N4, new NodeAgents.Usage(200 << 20, 0, List.of(), List.of(), false));
+        nodes.report(N4, report -> report.getUsageBuilder().setBytesAboveReserve(200 << 20));
         done(replicas.migrate(request, soon()));
         assertThat(submitted).hasSize(1);
     }
 
     @Test
     void a_primary_that_the_topology_does_not_know_yet_is_reported() {
-        nodes.replica("n001", report(Role.SECONDARY, 9, 100));
-        nodes.replica("n002", report(Role.PRIMARY, 9, 100));
+        holds("n001", replica(Role.ROLE_SECONDARY, 9, 100));
+        holds("n002", replica(Role.ROLE_PRIMARY, 9, 100));
         var partition = describe().getPartition();
         assertThat(partition.getTerm()).isEqualTo(9);
-        assertThat(partition.getReplicas(0).getRole()).isEqualTo(io.aitta.proto.v1.Role.ROLE_SECONDARY);
-        assertThat(partition.getReplicas(1).getRole()).isEqualTo(io.aitta.proto.v1.Role.ROLE_PRIMARY);
+        assertThat(partition.getReplicas(0).getRole()).isEqualTo(Role.ROLE_SECONDARY);
+        assertThat(partition.getReplicas(1).getRole()).isEqualTo(Role.ROLE_PRIMARY);
     }
 
     @Test
     void a_partition_is_slowed_down_stuck_without_primary_or_not_known() {
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100, false, true));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100).setSlowedDown(true));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_SLOWDOWN);
         nodes.replicas.clear();
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100, true, true));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100).setTransferring(true).setSlowedDown(true));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_STUCK);
         nodes.replicas.clear();
-        nodes.replica("n002", report(Role.SECONDARY, 7, 100));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 100));
         assertThat(describe().getPartition().getState()).isEqualTo(PartitionState.PARTITION_STATE_NO_PRIMARY);
         nodes.silent.add(N1);
         assertThat(describe().getPartition().getState())
@@ -178,7 +178,7 @@ class ReplicaServiceTest {
 
     @Test
     void all_partitions_of_a_table_are_told_at_once() {
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         var listed = done(replicas.listPartitions(live(), soon()));
         assertThat(listed.getPartitionsList()).hasSize(4);
         assertThat(listed.getPartitions(0).getState()).isEqualTo(PartitionState.PARTITION_STATE_ACTIVE);
@@ -188,9 +188,9 @@ class ReplicaServiceTest {
 
     @Test
     void a_replica_that_waits_for_a_snapshot_is_reported_as_receiving_it() {
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
-        nodes.replica("n002", report(Role.SECONDARY, 7, 99));
-        nodes.replica("n003", report(Role.SECONDARY, 7, 99));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 99));
+        holds("n003", replica(Role.ROLE_SECONDARY, 7, 99));
         group(
                 N1,
                 Membership.ofVoters(N1, N2, N3),
@@ -200,7 +200,7 @@ class ReplicaServiceTest {
                         N2, new Peer(new LogIndex(99), true, false, true),
                         N3, new Peer(new LogIndex(0), true, true, false)));
         assertThat(receiving()).containsExactly(false, false, true);
-        nodes.replica("n002", report(Role.SECONDARY, 7, 0));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 0));
         assertThat(receiving()).as("one without any entry lacks everything").containsExactly(false, true, true);
     }
 
@@ -240,9 +240,7 @@ class ReplicaServiceTest {
         assertThat(migration().getMessage()).isEmpty();
 
         group(N1, three.withLearner(N4), false, null, Map.of(N4, new Peer(new LogIndex(0), true, true, false)));
-        nodes.replica(
-                "n004",
-                new ReplicaReport(FIRST, false, Role.LEARNER, Optional.of(N1), 7, 0, 0, 0, 300, 1_000, false, false));
+        holds("n004", replica(Role.ROLE_LEARNER, 7, 0).setReceivedBytes(300).setSnapshotBytes(1_000));
         var receiving = migration();
         assertThat(receiving.getPhase()).isEqualTo(MigrationPhase.MIGRATION_PHASE_SNAPSHOT);
         assertThat(receiving.getPercent()).isEqualTo(27);
@@ -250,8 +248,7 @@ class ReplicaServiceTest {
         assertThat(receiving.getSnapshotBytes()).isEqualTo(1_000);
         assertThat(receiving.getLag()).isEqualTo(100);
 
-        nodes.replica(
-                "n004", new ReplicaReport(FIRST, false, Role.LEARNER, Optional.of(N1), 7, 0, 0, 0, 0, 0, false, false));
+        holds("n004", replica(Role.ROLE_LEARNER, 7, 0));
         assertThat(migration().getMessage())
                 .isEqualTo("the snapshot transfer has not started: node n004 fetches its maximum number of snapshots,"
                         + " or its log has an error");
@@ -406,12 +403,12 @@ class ReplicaServiceTest {
     @Test
     void a_replica_without_data_cannot_be_the_survivor() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
-        nodes.replica("n004", report(Role.LEARNER, 0, 0));
+        holds("n004", replica(Role.ROLE_LEARNER, 0, 0));
         var request = RecoverPartitionRequest.newBuilder().setTable("users").setAcceptLoss(true);
         assertThat(rejection(() -> replicas.recoverPartition(request.build(), soon()))
                         .reason())
                 .isEqualTo(ErrorReason.NODE_NOT_UP);
-        nodes.replica("n003", report(Role.SECONDARY, 7, 95));
+        holds("n003", replica(Role.ROLE_SECONDARY, 7, 95));
         var named = rejection(
                 () -> replicas.recoverPartition(request.addSurvivors("n004").build(), soon()));
         assertThat(named.reason()).isEqualTo(ErrorReason.NOT_A_REPLICA);
@@ -422,7 +419,7 @@ class ReplicaServiceTest {
     @Test
     void a_partition_whose_primary_has_a_majority_is_not_recovered() {
         begin(Optional.of(N4), Optional.empty(), ReplicaInfo.Role.VOTER);
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         var lost = new Peer(new LogIndex(90), false, false, false);
         var group = Membership.ofVoters(N1, N2, N3).withLearner(N4);
         var request = RecoverPartitionRequest.newBuilder()
@@ -439,7 +436,7 @@ class ReplicaServiceTest {
 
     @Test
     void nothing_is_recovered_while_a_node_that_may_have_the_primary_does_not_respond() {
-        nodes.replica("n002", report(Role.SECONDARY, 7, 90));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 90));
         var request = RecoverPartitionRequest.newBuilder()
                 .setTable("users")
                 .setAcceptLoss(true)
@@ -449,7 +446,7 @@ class ReplicaServiceTest {
                 .hasMessageContaining("node n001 is running, but");
         // The node responds, but its primary does not.
         nodes.silent.clear();
-        nodes.replica("n001", report(Role.PRIMARY, 7, 100));
+        holds("n001", replica(Role.ROLE_PRIMARY, 7, 100));
         assertThat(rejection(() -> replicas.recoverPartition(request, soon())))
                 .hasMessageContaining("node n001 is running, but");
         assertThat(submitted).isEmpty();
@@ -458,11 +455,9 @@ class ReplicaServiceTest {
     @Test
     void without_a_named_survivor_the_one_whose_log_is_ahead_continues() {
         // n001 was cut off as primary of term 6. Since then it has written many entries that no other replica has.
-        nodes.replica("n001", report(Role.SECONDARY, 6, 120));
-        nodes.replica("n002", report(Role.SECONDARY, 7, 95));
-        nodes.replica(
-                "n003",
-                new ReplicaReport(FIRST, true, Role.SECONDARY, Optional.empty(), 0, 0, 0, 0, 0, 0, false, false));
+        holds("n001", replica(Role.ROLE_SECONDARY, 6, 120));
+        holds("n002", replica(Role.ROLE_SECONDARY, 7, 95));
+        holds("n003", TestReports.FAILED.toBuilder());
         var request = RecoverPartitionRequest.newBuilder().setTable("users").setAcceptLoss(true);
         done(replicas.recoverPartition(request.build(), soon()));
         assertThat(submitted).containsExactly(new AdminCommand.RecoverPartition("users", 0, List.of(N2)));
@@ -526,13 +521,8 @@ class ReplicaServiceTest {
                 Epoch.ZERO));
     }
 
-    private static ReplicaReport report(Role role, long term, long last) {
-        return report(role, term, last, false, false);
-    }
-
-    private static ReplicaReport report(Role role, long term, long last, boolean transferring, boolean slowed) {
-        return new ReplicaReport(
-                FIRST, false, role, Optional.of(N1), term, last, term, last - 1, 0, 0, transferring, slowed);
+    private void holds(String node, ReplicaReport.Builder replica) {
+        nodes.replica(node, FIRST, replica.build());
     }
 
     private static TransferPrimaryRequest transferTo(String node) {

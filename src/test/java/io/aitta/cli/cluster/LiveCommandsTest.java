@@ -7,10 +7,13 @@ import static io.aitta.cli.cluster.CannedResponses.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.google.protobuf.Message;
 import io.aitta.SingleNodeFixture;
 import io.aitta.cli.Shell;
 import io.aitta.client.transport.GrpcProxy;
+import io.aitta.proto.v1.CheckClusterRequest;
+import io.aitta.proto.v1.CheckClusterResponse;
+import io.aitta.proto.v1.CheckFinding;
+import io.aitta.proto.v1.CheckKind;
 import io.aitta.proto.v1.DescribeNodeRequest;
 import io.aitta.proto.v1.DescribeNodeResponse;
 import io.aitta.proto.v1.DescribePartitionRequest;
@@ -18,7 +21,6 @@ import io.aitta.proto.v1.DescribePartitionResponse;
 import io.aitta.proto.v1.DiffTopologyRequest;
 import io.aitta.proto.v1.DiffTopologyResponse;
 import io.aitta.proto.v1.ListMigrationsRequest;
-import io.aitta.proto.v1.ListMigrationsResponse;
 import io.aitta.proto.v1.ListNodesRequest;
 import io.aitta.proto.v1.ListNodesResponse;
 import io.aitta.proto.v1.ListPartitionsRequest;
@@ -55,10 +57,6 @@ class LiveCommandsTest extends SingleNodeFixture {
 
     private final Shell shell = new Shell(proxy.endpoints());
 
-    private static final List<Node> THREE_NODES = List.of(
-            node("n1", NodeState.NODE_STATE_UP),
-            node("n2", NodeState.NODE_STATE_UP),
-            node("n3", NodeState.NODE_STATE_UP));
     private static final String MINORITY = "the node that was asked reaches only 1 of 3 nodes";
 
     private static Node node(String id, NodeState state) {
@@ -185,16 +183,12 @@ class LiveCommandsTest extends SingleNodeFixture {
         for (Partition.Builder partition : partitions) {
             response.addPartitions(partition);
         }
-        partitionsAreInTurn(response.build());
-    }
-
-    private void partitionsAreInTurn(Message... responses) {
         proxy.stub(
                 ListTablesRequest.class,
                 ListTablesResponse.newBuilder()
                         .addTables(Table.newBuilder().setName("users"))
                         .build());
-        proxy.stub(ListPartitionsRequest.class, responses);
+        proxy.stub(ListPartitionsRequest.class, response.build());
     }
 
     @Test
@@ -524,53 +518,22 @@ class LiveCommandsTest extends SingleNodeFixture {
 
     @Test
     void waitingEndsOnceWhatWasMissingIsThere() {
-        var short1 = partition(replica("n1", Role.ROLE_PRIMARY, 100, 0));
-        Message shortResponse =
-                ListPartitionsResponse.newBuilder().addPartitions(short1).build();
-        Message wholeResponse =
-                ListPartitionsResponse.newBuilder().addPartitions(whole()).build();
+        var missing = found(CheckKind.CHECK_KIND_PARTITION, "users/3 has 1 of 3 voters");
+        var calls = new AtomicInteger();
         proxy.stub(
-                ListNodesRequest.class,
-                ListNodesResponse.newBuilder().addAllNodes(THREE_NODES).build());
-        partitionsAreInTurn(shortResponse, shortResponse, wholeResponse);
+                CheckClusterRequest.class,
+                request -> request.getBeforeRestart() && calls.incrementAndGet() < 3
+                        ? missing
+                        : CheckClusterResponse.getDefaultInstance());
         var result = shell.run("wait-healthy");
         assertThat(result.status()).isZero();
         assertThat(result.err()).isEqualTo("aitta wait-healthy: waiting: users/3 has 1 of 3 voters\n");
     }
 
-    @Test
-    void whatIsWrongIsSaid() {
-        unhealthy("users/3 has no primary", whole().setState(PartitionState.PARTITION_STATE_NO_PRIMARY));
-        unhealthy("users/3 is in state slowdown", whole().setState(PartitionState.PARTITION_STATE_SLOWDOWN));
-        unhealthy("users/3 is in state stuck", whole().setState(PartitionState.PARTITION_STATE_STUCK));
-        unhealthy("users/3 has 3 of 5 voters", whole().setReplicasWanted(5));
-        var silent = whole();
-        silent.getReplicasBuilder(2).clearState();
-        unhealthy("users/3 on node n3 is silent", silent);
-        var failed = whole();
-        failed.getReplicasBuilder(2).getStateBuilder().setFailed(true);
-        unhealthy("users/3 on node n3 is failed", failed);
-        var late = whole();
-        late.getReplicasBuilder(1).getStateBuilder().setLag(1_001);
-        unhealthy("users/3 on node n2 lacks 1001 entries", late);
-        unhealthy("1 move in progress", moves(move(2, "n1", "n4", MigrationPhase.MIGRATION_PHASE_SNAPSHOT, 50)));
-        unhealthy(
-                "nothing is being moved, 2 more planned",
-                moves().toBuilder().setPlanned(2).build());
-        unhealthy(
-                "nothing is being moved, and planned moves are unknown",
-                moves().toBuilder().clearPlanned().build());
-        assertThat(WaitHealthyCommand.problems(List.of(withSlowDisk("n1")), List.of(), moves()))
-                .containsExactly("the disk of node n1 is slow");
-    }
-
-    private static void unhealthy(String problem, Partition.Builder partition) {
-        assertThat(WaitHealthyCommand.problems(THREE_NODES, List.of(partition.build()), moves()))
-                .containsExactly(problem);
-    }
-
-    private static void unhealthy(String problem, ListMigrationsResponse moves) {
-        assertThat(WaitHealthyCommand.problems(THREE_NODES, List.of(), moves)).containsExactly(problem);
+    private static CheckClusterResponse found(CheckKind kind, String message) {
+        return CheckClusterResponse.newBuilder()
+                .addFindings(CheckFinding.newBuilder().setKind(kind).setMessage(message))
+                .build();
     }
 
     private static Node withSlowDisk(String id) {
@@ -578,12 +541,6 @@ class LiveCommandsTest extends SingleNodeFixture {
                 .setFault("disk_slow")
                 .setFaultMessage("the disk of node " + id + " is slow")
                 .build();
-    }
-
-    @Test
-    void aClusterOfOneNodeIsHealthyWithOneReplica() {
-        partitionsAre(partition(replica("n1", Role.ROLE_PRIMARY, 100, 0)));
-        assertThat(shell.run("wait-healthy", "--timeout", "20s").status()).isZero();
     }
 
     @Test
@@ -602,15 +559,15 @@ class LiveCommandsTest extends SingleNodeFixture {
     @Test
     void waitingContinuesWhileTheClusterIsUnavailableOrTheNodeIsCutOff() {
         var calls = new AtomicInteger();
-        proxy.stub(ListNodesRequest.class, request -> {
+        proxy.stub(CheckClusterRequest.class, request -> {
             int call = calls.incrementAndGet();
             if (call == 1) {
                 // Without the advice to wait, the client itself would retry.
                 throw GrpcProxy.error(Status.Code.UNAVAILABLE, "STARTING", "not yet", Duration.ofMinutes(1), Map.of());
             }
-            return ListNodesResponse.newBuilder()
-                    .setMinorityWarning(call == 2 ? MINORITY : "")
-                    .build();
+            return call == 2
+                    ? found(CheckKind.CHECK_KIND_MINORITY, MINORITY)
+                    : CheckClusterResponse.getDefaultInstance();
         });
         var result = shell.run("wait-healthy");
         assertThat(result.status()).isZero();

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
-import io.aitta.partition.agent.NodeAgents.Digest;
 import io.aitta.partition.replica.Assignments;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.PartitionAccess;
@@ -66,7 +65,7 @@ class ReplicaDigesterTest {
 
     private static void mark(String comparison) {
         var response = n1.router
-                .write(P, NodeAgents.marker(comparison), Acknowledgement.QUORUM, System.nanoTime() + LIMIT.toNanos())
+                .write(P, Digest.marker(comparison), Acknowledgement.QUORUM, System.nanoTime() + LIMIT.toNanos())
                 .toCompletableFuture()
                 .join();
         assertThat(response).isInstanceOf(PartitionAccess.WriteReply.Done.class);
@@ -160,23 +159,5 @@ class ReplicaDigesterTest {
                 "read",
                 () -> told(n2.agents.beginDigest(N1, P, "one more", LIMIT)).state() == Digest.State.WAITING);
         mark("one more");
-    }
-
-    @Test
-    void aNodeTellsItsVitals() {
-        var vitals = n1.agents.vitals(N2, LIMIT).toCompletableFuture().join().orElseThrow();
-        assertThat(vitals.node()).isEqualTo(N2);
-        assertThat(vitals.clockAheadMillis())
-                .isBetween(-vitals.clockUncertaintyMillis(), vitals.clockUncertaintyMillis());
-        assertThat(vitals.disks()).singleElement().satisfies(disk -> {
-            assertThat(disk.path()).isEqualTo(dir.resolve("n2").toString());
-            assertThat(disk.freeBytes()).isBetween(1L, disk.totalBytes());
-        });
-    }
-
-    @Test
-    void aNodeReportsItsUsage() {
-        var usage = n1.agents.usage(N2, LIMIT).toCompletableFuture().join().orElseThrow();
-        assertThat(usage.bytesAboveReserve()).isEqualTo(300);
     }
 }

@@ -12,18 +12,18 @@ import io.aitta.kv.Value;
 import io.aitta.metrics.JournalMetrics;
 import io.aitta.metrics.Metrics;
 import io.aitta.metrics.MetricsSettings;
-import io.aitta.metrics.NodeStatistics;
 import io.aitta.metrics.ReplicaMetrics;
 import io.aitta.metrics.Tracing;
-import io.aitta.partition.agent.ClusterNodeAgents;
 import io.aitta.partition.agent.NodeAgent;
-import io.aitta.partition.agent.NodeAgents;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess.Acknowledgement;
 import io.aitta.partition.replica.PartitionAccess.GetReply;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.routing.PartitionRouter;
 import io.aitta.partition.transport.NodeClock;
 import io.aitta.partition.transport.NodeRpcClient;
+import io.aitta.proto.record.v1.LoadReport;
+import io.aitta.proto.v1.NodeStatus;
 import io.aitta.raft.RaftConfig;
 import io.aitta.raft.Status;
 import io.aitta.storage.journal.Journal;
@@ -67,7 +67,7 @@ public final class LiveNode implements AutoCloseable {
     public final Metrics metrics;
     final Store store;
     public final PartitionRouter router;
-    public final NodeAgents agents;
+    public final NodeAgentClient agents;
     final ActorRef<ReplicaHost.Command> host;
     private final RequestTransport requests;
     /** Also gets the responses from other nodes. */
@@ -155,10 +155,12 @@ public final class LiveNode implements AutoCloseable {
                         () -> List.of(new DiskMonitor.Disk(dir.toString(), 400, 1_000, 100, false)),
                         () -> 300,
                         metrics,
-                        () -> new NodeStatistics.ResourceUsage(Map.of("t", 7L), 1_000, 400, 5, Map.of()))),
+                        () -> LoadReport.newBuilder()
+                                .setStatus(NodeStatus.newBuilder().setRequestsInFlight(5))
+                                .build())),
                 NodeAgent.NAME,
                 onReplicas);
-        agents = new ClusterNodeAgents(id, calls);
+        agents = new NodeAgentClient(id, calls);
         host = kit.spawn(ReplicaHost.create(replicaContext, entities), "replica-host", onReplicas);
         var cluster = Cluster.get(kit.system());
         address = cluster.selfMember().address();

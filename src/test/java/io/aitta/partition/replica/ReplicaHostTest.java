@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import io.aitta.LiveFiles;
 import io.aitta.common.PartitionId;
 import io.aitta.kv.Operations;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.PartitionAccess.Rejection;
 import io.aitta.proto.v1.ErrorReason;
@@ -266,10 +267,10 @@ class ReplicaHostTest {
 
     private static boolean isDescribed(LiveNode node, PartitionId partition) {
         return node.agents
-                .describe(node.id, List.of(partition), Duration.ofSeconds(5))
+                .status(node.id, NodeAgentClient.replicasOf(List.of(partition)).build(), Duration.ofSeconds(5))
                 .toCompletableFuture()
                 .join()
-                .filter(told -> !told.replicas().isEmpty())
+                .filter(told -> told.getReplicasCount() > 0)
                 .isPresent();
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.aitta.common.PartitionId;
 import io.aitta.kv.KeySpan;
+import io.aitta.partition.agent.NodeAgentClient;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.watch.ChangeAccess;
 import io.aitta.partition.watch.ChangeTails;
@@ -118,14 +119,17 @@ class SnapshotTransferTest {
         stopTransfersAfterTheirFirstChunk();
         addLearner(PARTITIONS.get(0));
         n2.await("a part of it", () -> n2.agents
-                .describe(Statuses.N2, List.of(PARTITIONS.get(0)), Duration.ofSeconds(5))
+                .status(
+                        Statuses.N2,
+                        NodeAgentClient.replicasOf(List.of(PARTITIONS.get(0))).build(),
+                        Duration.ofSeconds(5))
                 .toCompletableFuture()
                 .join()
-                .filter(node -> node.replicas().stream()
-                        .anyMatch(replica -> replica.receivedBytes() >= VALUE / 2
-                                && replica.receivedBytes() < MIB
+                .filter(node -> node.getReplicasMap().values().stream()
+                        .anyMatch(replica -> replica.getReceivedBytes() >= VALUE / 2
+                                && replica.getReceivedBytes() < MIB
                                 // An estimate of the 3 MiB of rows.
-                                && replica.snapshotBytes() >= 2 * MIB))
+                                && replica.getSnapshotBytes() >= 2 * MIB))
                 .isPresent());
     }
 

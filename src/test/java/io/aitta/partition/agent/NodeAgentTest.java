@@ -1,19 +1,25 @@
 package io.aitta.partition.agent;
 
+import static io.aitta.partition.agent.NodeAgentClient.replicasOf;
 import static io.aitta.proto.v1.MoveCause.MOVE_CAUSE_MANUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.aitta.common.NodeId;
 import io.aitta.common.PartitionId;
+import io.aitta.kv.SlotRanges;
 import io.aitta.metrics.SlowRequest;
 import io.aitta.metrics.WriteStages;
-import io.aitta.partition.agent.NodeAgents.Role;
 import io.aitta.partition.replica.Assignments;
 import io.aitta.partition.replica.Declined;
 import io.aitta.partition.replica.LiveNode;
 import io.aitta.partition.replica.PartitionAccess.ReadLevel;
 import io.aitta.partition.replica.Statuses;
+import io.aitta.proto.record.v1.NodeQuery;
+import io.aitta.proto.record.v1.NodeReport;
+import io.aitta.proto.v1.DiskSpace;
+import io.aitta.proto.v1.Role;
 import io.aitta.raft.Term;
 import io.aitta.topology.Epoch;
 import io.aitta.topology.Move;
@@ -39,7 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Two nodes with real binlogs and stores. Most requests come from n1. */
-class NodeAgentsTest {
+class NodeAgentTest {
     private static final NodeId N1 = Statuses.N1;
     private static final NodeId N2 = Statuses.N2;
     private static final NodeId N9 = new NodeId("n9");
@@ -99,29 +105,59 @@ class NodeAgentsTest {
     @Test
     void aNodeAsksItselfWithoutTheNetwork() {
         assertThat(join(n1.agents.reports(N1, List.of(Q), LIMIT))).hasSize(1);
-        assertThat(join(n1.agents.describe(N1, List.of(), LIMIT)).orElseThrow().replicas())
-                .anyMatch(replica -> replica.partition().equals(Q));
+        assertThat(status(N1, replicasOf(List.of(Q))).getReplicasMap()).containsOnlyKeys(Q.toString());
     }
 
     @Test
     void aNonMemberYieldsAnEmptyResult() {
         assertThat(join(n1.agents.reports(N9, List.of(P), LIMIT))).isEmpty();
-        assertThat(join(n1.agents.describe(N9, List.of(), LIMIT))).isEmpty();
+        assertThat(join(n1.agents.status(N9, NodeQuery.getDefaultInstance(), LIMIT)))
+                .isEmpty();
         var command = new ReplicaCommand.Transfer(P, N9, new Term(1), N1);
         assertThat(join(n1.agents.perform(N9, List.of(command), LIMIT)))
                 .extracting(Declined::command, Declined::message)
-                .containsExactly(org.assertj.core.groups.Tuple.tuple(command, "node n9 did not respond in time"));
+                .containsExactly(tuple(command, "node n9 did not respond in time"));
     }
 
     @Test
-    void aNodeReportsItsLoadAndItsSlowRequests() {
-        var statistics = join(n1.agents.statistics(N2, LIMIT)).orElseThrow();
-        assertThat(statistics.storeBytes()).containsExactly(Map.entry("t", 7L));
-        assertThat(statistics.requestsInFlight()).isEqualTo(5);
+    void aNodeAlwaysReportsItsVitalsAndTheRestOnRequest() {
+        var report = status(N2, NodeQuery.newBuilder());
+        var vitals = report.getVitals();
+        assertThat(vitals.getNode()).isEqualTo("n2");
+        assertThat(vitals.getClockUncertaintyMillis()).isPositive();
+        assertThat(vitals.getClockAheadMillis())
+                .isBetween(-vitals.getClockUncertaintyMillis(), vitals.getClockUncertaintyMillis());
+        assertThat(vitals.getDisksList())
+                .extracting(
+                        DiskSpace::getPath,
+                        DiskSpace::getFreeBytes,
+                        DiskSpace::getTotalBytes,
+                        DiskSpace::getReserveBytes)
+                .containsExactly(tuple(dir.resolve("n2").toString(), 400L, 1_000L, 100L));
+        assertThat(report.hasLoad() || report.hasUsage() || report.getReplicasCount() > 0)
+                .isFalse();
+    }
+
+    @Test
+    void theUsageOfAllNodesIsCombined() {
+        var usage = join(n1.agents.usage(List.of(N1, N2, N9), LIMIT));
+        assertThat(usage.disks().availableBytes()).containsOnlyKeys(N1, N2);
+        assertThat(usage.partitions()).containsKeys(Q, R);
+        assertThat(usage.partitions().get(R).slots())
+                .isEqualTo(SlotRanges.of(n2.replicas.get(R).store().applyState()));
+        assertThat(status(N2, NodeQuery.newBuilder().setUsage(true)).getUsage().getBytesAboveReserve())
+                .isEqualTo(300);
+    }
+
+    @Test
+    void aNodeReportsItsSlowRequests() {
         var slow = new SlowRequest(1, "set", "t", 0, "k", 200_000_000, "ok", new WriteStages(1, 2, 3, 4), "id", "");
         n2.metrics.slowLog().add(slow, null);
-        assertThat(join(n1.agents.slow(N2, "t", 10, LIMIT))).contains(List.of(slow));
-        assertThat(join(n1.agents.slow(N2, "other", 10, LIMIT))).contains(List.of());
+        var query = NodeQuery.newBuilder();
+        query.getSlowLogBuilder().setTable("t").setLimit(10);
+        assertThat(status(N2, query).getSlowRequestsList()).containsExactly(slow.message(N2));
+        query.getSlowLogBuilder().setTable("other");
+        assertThat(status(N2, query).getSlowRequestsList()).isEmpty();
     }
 
     @Test
@@ -161,9 +197,9 @@ class NodeAgentsTest {
         }
         many.add(R);
         assertThat(join(n1.agents.reports(N2, many, LIMIT))).hasSize(1);
-        assertThat(join(n1.agents.describe(N2, many, LIMIT)).orElseThrow().replicas())
-                .extracting(NodeAgents.ReplicaReport::partition)
-                .containsExactly(R);
+        var report = status(N2, replicasOf(many).setUsage(true));
+        assertThat(report.getReplicasMap()).containsOnlyKeys(R.toString());
+        assertThat(report.hasUsage()).as("from the first response").isTrue();
         var commands = many.stream()
                 .map(partition -> (ReplicaCommand) new ReplicaCommand.Transfer(partition, N2, new Term(99), N1))
                 .toList();
@@ -177,23 +213,22 @@ class NodeAgentsTest {
     void aNodeDescribesItselfAndItsReplicas() {
         n1.write(R, "k", new byte[100]);
         n2.read(R, "k", ReadLevel.STRONG);
-        var described = join(n1.agents.describe(N2, List.of(), LIMIT)).orElseThrow();
-        assertThat(described.node()).isEqualTo(N2);
-        assertThat(described.journalBytes()).isPositive();
-        assertThat(described.uptimeMillis()).isPositive();
+        var query = replicasOf(List.of(R)).setLoad(true);
+        var described = status(N2, query);
+        var status = described.getLoad().getStatus();
+        assertThat(status.getJournalBytes()).isPositive();
+        assertThat(status.getUptimeMillis()).isPositive();
+        assertThat(status.getRequestsInFlight()).isEqualTo(5);
         // Other tests of this class transfer primaries.
-        assertThat(described.primaryTransfers()).containsExactlyElementsOf(n2.replicas.primaryTransfers());
-        var replica = described.replicas().stream()
-                .filter(one -> one.partition().equals(R))
-                .findFirst()
-                .orElseThrow();
-        assertThat(replica.role()).isEqualTo(Role.PRIMARY);
-        assertThat(replica.primary()).contains(N2);
-        assertThat(replica.failed()).isFalse();
-        assertThat(replica.lastIndex()).isGreaterThan(1);
+        assertThat(described.getLoad().getPrimaryTransferMillisList()).hasSameSizeAs(n2.replicas.primaryTransfers());
+        var replica = described.getReplicasOrThrow(R.toString());
+        assertThat(replica.getRole()).isEqualTo(Role.ROLE_PRIMARY);
+        assertThat(replica.getPrimary()).isEqualTo("n2");
+        assertThat(replica.getState().getFailed()).isFalse();
+        assertThat(replica.getState().getLogIndex()).isGreaterThan(1);
         n1.await("load", () -> {
-            var now = join(n1.agents.describe(N2, List.of(R), LIMIT)).orElseThrow();
-            return now.writesPerSecond() > 0 && now.readsPerSecond() > 0;
+            var now = status(N2, query).getLoad().getStatus();
+            return now.getOperationsPerSecond() > 0 && now.getKeysReadPerSecond() > 0;
         });
     }
 
@@ -230,6 +265,10 @@ class NodeAgentsTest {
         assertThat(join(n2.agents.perform(N1, List.of(remove), LIMIT))).isEmpty();
         n1.await("removed", () -> !n1.status(P).orElseThrow().membership().contains(N2));
         assertThat(n1.read(P, "k", ReadLevel.STRONG)).containsExactly(7);
+    }
+
+    private static NodeReport status(NodeId node, NodeQuery.Builder query) {
+        return join(n1.agents.status(node, query.build(), LIMIT)).orElseThrow();
     }
 
     private static PartitionReport report(PartitionId partition) {
